@@ -83,7 +83,7 @@ pub async fn make(app: &App, caller: &Caller, request: &RoleKeyRequest, draw: &m
     wanted.spec.clusters = grant.map(|grant| grant.clusters).unwrap_or_default();
     wanted.spec.expires_at = lifetime.map(|lifetime| api_time(now.plus(lifetime)));
     wanted.spec.created_by = caller.user().to_owned();
-    wanted.metadata.annotations = Some([(lineage::ANNOTATION.to_owned(), lineage::of_new(caller))].into());
+    lineage::record(&mut wanted.metadata, caller);
     let problem = |error: ClientError| Problem::from_client(WHAT, &key.id, &error);
     let stored: ApiKey = match caller.api_keys().create(&wanted).await {
         Err(error) if error.is_already_exists() && draw.repeats() => {

@@ -9,17 +9,15 @@ use aws_lc_rs::hmac;
 use axum::body::Bytes;
 use axum::http::HeaderMap;
 use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
+use serde_json::Value;
 use wheelhouse_client::{Api, ClientError, ListOptions};
+use wheelhouse_kinds::fleet::annotations::{IDEMPOTENCY_KEY, REQUEST_HASH};
 
 use crate::auth::Caller;
 use crate::draw::{Draw, sha256};
 use crate::problem::Problem;
 use crate::state::App;
 
-const ANNOTATION: &str = "fleet.wheelhouse.dev/idempotency-key";
-/// The hash of the body of the request that created the object.
-const FINGERPRINT_ANNOTATION: &str = "fleet.wheelhouse.dev/request-hash";
 /// The Terraform provider derives these keys from the object's name, to adopt what an interrupted apply created. Its configuration
 /// may have changed since, so the bodies need not match.
 const ADOPTING_PREFIX: &str = "terraform/";
@@ -82,7 +80,7 @@ impl Idempotency {
         let (Some(key), Some(fingerprint)) = (&self.key, &self.fingerprint) else { return Ok(()) };
         let options = ListOptions { field_selector: field_selector.to_owned(), ..ListOptions::default() };
         let list: Value = api.list(&options).await.map_err(|error| Problem::from_client(what, "", &error))?;
-        let mut created = list["items"].as_array().into_iter().flatten().filter(|object| object["metadata"]["annotations"][ANNOTATION] == *key);
+        let mut created = list["items"].as_array().into_iter().flatten().filter(|object| IDEMPOTENCY_KEY.text(*object) == Some(key.as_str()));
         created.try_for_each(|object| check_same_request(object, Some(fingerprint)))
     }
 
@@ -98,7 +96,7 @@ impl Idempotency {
     /// Creates `object`, or answers what a request with the same key made under that name.
     pub async fn create<T: DeserializeOwned>(&self, api: &Api<'_>, name: &str, object: &mut Value) -> Result<T, ClientError> {
         let Some(key) = &self.key else { return api.create(object).await };
-        object["metadata"]["annotations"][ANNOTATION] = json!(key);
+        IDEMPOTENCY_KEY.set(object, key.as_str());
         stamp(object, self.fingerprint.as_deref());
         if let Some(made) = already_made(api, name, key).await? {
             return Ok(made);
@@ -114,13 +112,13 @@ impl Idempotency {
 /// Records on a new object which request created it.
 pub(crate) fn stamp(object: &mut Value, fingerprint: Option<&str>) {
     if let Some(fingerprint) = fingerprint {
-        object["metadata"]["annotations"][FINGERPRINT_ANNOTATION] = fingerprint.into();
+        REQUEST_HASH.set(object, fingerprint);
     }
 }
 
 /// Fails with 422 if a request with another body created `stored`. An object without a fingerprint matches any request.
 pub(crate) fn check_same_request(stored: &Value, fingerprint: Option<&str>) -> Result<(), Problem> {
-    match (stored["metadata"]["annotations"][FINGERPRINT_ANNOTATION].as_str(), fingerprint) {
+    match (REQUEST_HASH.text(stored), fingerprint) {
         (Some(first), Some(second)) if first != second => Err(reused()),
         _ => Ok(()),
     }
@@ -132,6 +130,6 @@ pub(crate) fn reused() -> Problem {
 
 async fn already_made<T: DeserializeOwned>(api: &Api<'_>, name: &str, key: &str) -> Result<Option<T>, ClientError> {
     let found: Option<Value> = api.find(name).await?;
-    let made = found.filter(|object| object["metadata"]["annotations"][ANNOTATION] == key);
+    let made = found.filter(|object| IDEMPOTENCY_KEY.text(object) == Some(key));
     Ok(made.and_then(|object| serde_json::from_value(object).ok()))
 }

@@ -42,7 +42,7 @@ pub async fn make(app: &App, caller: &Caller, name: &str, request: &Create, draw
         "metadata": {"name": KUBECONFIGS.secret_name(&id), "namespace": KUBE_SYSTEM},
         "stringData": {"user": user, "expires": expires, "description": request.description},
     });
-    secret["metadata"]["annotations"][lineage::ANNOTATION] = lineage::of_new(caller).into();
+    lineage::record(&mut secret, caller);
     // Lets a rotation list the kubeconfigs of the old CA.
     if bundle.revision() > 0 {
         secret["stringData"]["ca"] = bundle.authority().map_err(|_| Problem::internal("failed to parse the cluster's CA"))?.hash().into();

@@ -13,7 +13,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde_json::{Map, Value, json};
 use wheelhouse_client::{ClientError, ListOptions, PatchKind};
 use wheelhouse_kinds::fleet::node_group::{self, Blocker, Failure, InstanceStatus, Provider, roll};
-use wheelhouse_kinds::fleet::{self, NodeGroup};
+use wheelhouse_kinds::fleet::{self, NodeGroup, annotations};
 use wheelhouse_kinds::plan::DeleteOptions;
 pub use wheelhouse_tenant_types::NodeGroupPatch as Settings;
 use wheelhouse_tenant_types::consent::{self, Consent, INVENTORY_ANNOTATION, REFRESH_ANNOTATION, Request};
@@ -233,7 +233,7 @@ pub(crate) fn may_cost_data(group: &NodeGroup, request: Request<'_>) -> bool {
 pub(crate) async fn refresh_volumes(caller: &Caller, groups: &mut [NodeGroup]) -> Result<(), Problem> {
     let api = caller.node_groups();
     let has_machines = |group: &NodeGroup| group.status.as_ref().is_some_and(|status| !status.instances.is_empty());
-    let ask = json!({"metadata": {"annotations": {REFRESH_ANNOTATION: "true"}}});
+    let ask = annotations::REFRESH_VOLUMES.patch(&true);
     for group in groups.iter_mut().filter(|group| has_machines(group) && group.annotation(INVENTORY_ANNOTATION).is_some()) {
         match api.patch::<NodeGroup>(group.name(), "", PatchKind::Merge, "", &ask).await {
             Err(error) if error.is_not_found() => {}
@@ -330,7 +330,7 @@ pub(crate) async fn set_roll(caller: &Caller, cluster: &str, name: &str, starts:
     let object = object_name(cluster, name)?;
     let group: NodeGroup = caller.node_groups().get(&object).await.map_err(|error| problem(caller, name, &error))?;
     let value = starts.then(|| roll::request(&group));
-    let patch = json!({"metadata": {"uid": group.uid(), "annotations": {roll::ANNOTATION: value}}});
+    let patch = annotations::ROLL.set_in(json!({"metadata": {"uid": group.uid()}}), value.as_deref());
     caller.node_groups().patch::<NodeGroup>(&object, "", PatchKind::Merge, "", &patch).await.map_err(|error| problem(caller, name, &error))
 }
 

@@ -39,7 +39,7 @@ pub async fn make(app: &App, caller: &Caller, name: &str, request: &Create, draw
     let (made, now) = (BootstrapToken::generate(|length| draw.bytes(length)), app.clock.now());
     let expires = time_text(now.plus(ttl));
     let mut object = made.secret(&expires, &request.description);
-    object["metadata"]["annotations"][lineage::ANNOTATION] = lineage::of_new(caller).into();
+    lineage::record(&mut object, caller);
     let tenant_cluster = client_as(app, caller, &cluster, &bundle).await?;
     let stored = NODE_TOKENS.create(&tenant_cluster, &made.id, &object, draw, now).await?;
     crate::record::created(&made.id);

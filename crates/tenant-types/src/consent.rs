@@ -10,20 +10,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use wheelhouse_base::fnv;
-use wheelhouse_kinds::fleet::{NodeGroup, conditions};
+use wheelhouse_kinds::fleet::{Annotation, NodeGroup, annotations, conditions};
 
 use crate::group_volumes::HOLDS_VOLUMES;
 use crate::scaling;
 
-/// The [`Consent`].
-pub const ANNOTATION: &str = "fleet.wheelhouse.dev/consent";
-/// The [`Inventory`].
-pub const INVENTORY_ANNOTATION: &str = "fleet.wheelhouse.dev/volumes";
-/// Asks the controller to read the volumes now. It removes this in the write that answers.
-pub const REFRESH_ANNOTATION: &str = "fleet.wheelhouse.dev/refresh-volumes";
+pub const RECORD: Annotation<Consent> = annotations::CONSENT.of();
+pub const INVENTORY: Annotation<Inventory> = annotations::VOLUMES.of();
+pub const ANNOTATION: &str = RECORD.key;
+pub const INVENTORY_ANNOTATION: &str = INVENTORY.key;
+pub const REFRESH_ANNOTATION: &str = annotations::REFRESH_VOLUMES.key;
 /// The request header that carries [`shown`].
 pub const SHOWN_HEADER: &str = "wheelhouse-shown-volumes";
 
@@ -140,13 +138,13 @@ impl Holder {
 impl Inventory {
     /// `None` until a controller that writes it has reconciled the group.
     pub fn of(group: &NodeGroup) -> Option<Self> {
-        read(group, INVENTORY_ANNOTATION)
+        INVENTORY.get(&group.metadata)
     }
 }
 
 impl Consent {
     pub fn of(group: &NodeGroup) -> Self {
-        read(group, ANNOTATION).unwrap_or_default()
+        RECORD.get(&group.metadata).unwrap_or_default()
     }
 
     /// Takes back one machine for each place that `size` adds, the most valuable first.
@@ -159,16 +157,9 @@ impl Consent {
 
     /// Sets the annotation, or removes it if nothing is given up.
     pub fn store(&self, group: &mut NodeGroup) {
-        if self.deletion || !self.removals.is_empty() || !self.discards.is_empty() {
-            group.metadata.annotations.get_or_insert_default().insert(ANNOTATION.to_owned(), serde_json::json!(self).to_string());
-        } else if let Some(annotations) = &mut group.metadata.annotations {
-            annotations.remove(ANNOTATION);
-        }
+        let gives_up = self.deletion || !self.removals.is_empty() || !self.discards.is_empty();
+        RECORD.set(&mut group.metadata, gives_up.then_some(self));
     }
-}
-
-fn read<T: DeserializeOwned>(group: &NodeGroup, key: &str) -> Option<T> {
-    serde_json::from_str(group.annotation(key)?).ok()
 }
 
 /// No volume has such a name.

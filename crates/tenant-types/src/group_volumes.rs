@@ -15,7 +15,7 @@ pub const MACHINES_RETAINED: &str = "MachinesRetained";
 pub const RETAINED_PREFIX: &str = "retained/";
 /// Comma-separated values of [`retention`] that the user has ended. Each includes its deadline,
 /// so it does not apply if the machine returns and is retained again.
-pub const DISCARDS_ANNOTATION: &str = "fleet.wheelhouse.dev/discard-instances";
+pub const DISCARDS_ANNOTATION: &str = wheelhouse_kinds::fleet::annotations::DISCARD_INSTANCES.key;
 /// How long a removed machine keeps its disk.
 pub const RETENTION_DAYS: i64 = 7;
 

@@ -2,13 +2,15 @@
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+use wheelhouse_kinds::fleet::{Annotation, annotations};
 
 use crate::foreign;
 
 /// A provider's Lease has this prefix before the provider's name.
 pub const LEASE_PREFIX: &str = "node-groups-";
-/// On that Lease: a [`Registration`] as JSON.
-pub const ANNOTATION: &str = "fleet.wheelhouse.dev/provider";
+/// On that Lease.
+pub const REGISTRATION: Annotation<Registration> = annotations::PROVIDER.of();
+pub const ANNOTATION: &str = annotations::PROVIDER.key;
 
 /// Node group providers.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]

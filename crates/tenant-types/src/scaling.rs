@@ -6,15 +6,15 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::{Provider, ProviderKind};
+use wheelhouse_kinds::fleet::{NodeGroup, annotations};
 
 /// `true` if the built-in autoscaler sets `spec.desired`.
 pub const ENABLED_ANNOTATION: &str = "autoscaling.wheelhouse.dev/enabled";
 /// How long a node must be unneeded before the autoscaler removes it.
 pub const DELAY_ANNOTATION: &str = "autoscaling.wheelhouse.dev/scale-down-delay-seconds";
 /// Comma-separated ids of machines to drain and terminate. The write that adds an id also lowers `spec.desired`, so the machine is not replaced.
-pub const REMOVALS_ANNOTATION: &str = "fleet.wheelhouse.dev/remove-instances";
+pub const REMOVALS_ANNOTATION: &str = annotations::REMOVE_INSTANCES.key;
 
 /// The same as cluster-autoscaler's `--scale-down-unneeded-time`.
 pub const DEFAULT_DELAY_SECONDS: i64 = 600;
@@ -43,7 +43,7 @@ pub fn scale_down_delay(group: &NodeGroup) -> Duration {
 
 /// The ids in [`REMOVALS_ANNOTATION`].
 pub fn removals(group: &NodeGroup) -> BTreeSet<&str> {
-    group.annotation(REMOVALS_ANNOTATION).unwrap_or_default().split(',').filter(|id| !id.is_empty()).collect()
+    annotations::REMOVE_INSTANCES.items(&group.metadata).filter(|id| !id.is_empty()).collect()
 }
 
 /// The value of [`REMOVALS_ANNOTATION`] with `added`, and without the machines that no longer exist.

@@ -15,7 +15,7 @@ use tokio::time::{sleep, timeout};
 use wheelhouse_archive::Archive;
 use wheelhouse_base::{ClusterId, Revision};
 use wheelhouse_client::{Client, ListOptions, PatchKind};
-use wheelhouse_fleet::cluster::archiving::{self, UPLOAD_AGAIN_ANNOTATION};
+use wheelhouse_fleet::cluster::archiving;
 use wheelhouse_fleet::cluster::custody::Owner;
 use wheelhouse_fleet::effects::unwrap_bundle;
 use wheelhouse_fleet::names::CLUSTER_LABEL;
@@ -23,7 +23,7 @@ use wheelhouse_kinds::fleet::cluster::ClusterSpec;
 use wheelhouse_kinds::fleet::cluster::backup::{DELETED_LABEL, DeletedCluster, OriginKind};
 use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
 use wheelhouse_kinds::fleet::control_plane_replica::ClusterRef;
-use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica, GROUP, SYSTEM_NAMESPACE, VERSION};
+use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica, GROUP, SYSTEM_NAMESPACE, VERSION, annotations};
 use wheelhouse_mvcc::{KeyRange, Snapshot};
 
 use crate::escrow::Escrowed;
@@ -110,8 +110,7 @@ impl Checker<'_> {
             && cluster.status.as_ref().is_none_or(|status| status.restore.is_none());
         if is_unloaded || archiving::needs_upload(&cluster, is_whole) {
             tracing::info!(cluster = %id, is_whole, "starting the stores of a suspended cluster to archive it");
-            let patch = json!({"metadata": {"annotations": {UPLOAD_AGAIN_ANNOTATION: "true"}}});
-            clusters.patch::<Value>(&owner.name, "", PatchKind::Merge, "", &patch).await?;
+            clusters.patch::<Value>(&owner.name, "", PatchKind::Merge, "", &annotations::ARCHIVE_AGAIN.patch("true")).await?;
             sleep(WAKE_PAUSE).await;
         }
         Ok(())

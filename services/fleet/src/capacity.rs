@@ -1,12 +1,12 @@
 //! What a host reports about its machine, and how many more small replicas it can hold.
 
 use serde::{Deserialize, Serialize};
-use wheelhouse_kinds::fleet::Host;
+use wheelhouse_kinds::fleet::{Annotation, Host, annotations};
 
 use crate::facts::{facts, replica_capacity};
 
-/// On a Host: its [`Machine`] as JSON, renewed with each heartbeat.
-pub const MACHINE_ANNOTATION: &str = "fleet.wheelhouse.dev/machine";
+pub const MACHINE: Annotation<Machine> = annotations::MACHINE.of();
+pub const MACHINE_ANNOTATION: &str = MACHINE.key;
 
 /// From this share of its memory on, a host takes no new replicas.
 pub const MEMORY_PRESSURE_PERCENT: u64 = 70;
@@ -39,7 +39,7 @@ pub struct Machine {
 impl Machine {
     /// The last report of the host's running build. `None` for a build that does not report.
     pub fn of(host: &Host) -> Option<Self> {
-        let machine: Self = serde_json::from_str(host.annotation(MACHINE_ANNOTATION)?).ok()?;
+        let machine = MACHINE.get(&host.metadata)?;
         (machine.incarnation == host.status.as_ref()?.incarnation).then_some(machine)
     }
 }

@@ -8,11 +8,11 @@ use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use wheelhouse_base::{ClusterId, Timestamp};
-use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_kinds::fleet::cluster::backup::OriginKind;
+use wheelhouse_kinds::fleet::{Cluster, annotations};
 use wheelhouse_kinds::plan::{Operation, PatchStrategy};
 use wheelhouse_kinds::view::Key;
-use wheelhouse_pki::{BundleError, ClusterBundle, IMPORTED_KEYS_ANNOTATION, ImportedKeys, SealError, SealingKey};
+use wheelhouse_pki::{BundleError, ClusterBundle, ImportedKeys, SealError, SealingKey};
 
 use crate::names::CLUSTERS;
 
@@ -29,7 +29,7 @@ impl SealedKeys {
     /// `None` if the cluster gets new keys.
     pub fn of(cluster: &Cluster) -> Option<Self> {
         cluster.spec.origin.as_ref().filter(|origin| origin.kind == OriginKind::Import)?;
-        let keys = cluster.annotation(IMPORTED_KEYS_ANNOTATION)?.to_owned();
+        let keys = annotations::IMPORTED_KEYS.get(&cluster.metadata)?;
         Some(Self { namespace: cluster.namespace().to_owned(), name: cluster.name().to_owned(), keys })
     }
 
@@ -42,7 +42,7 @@ impl SealedKeys {
 /// Removes the annotation from a cluster whose bundle is stored. A rotation would otherwise leave this copy of the old keys behind.
 pub(crate) fn forget_keys(cluster: &Cluster) -> Option<Operation> {
     SealedKeys::of(cluster)?;
-    let patch = json!({"metadata": {"uid": cluster.uid(), "annotations": {IMPORTED_KEYS_ANNOTATION: null}}});
+    let patch = annotations::IMPORTED_KEYS.set_in(json!({"metadata": {"uid": cluster.uid()}}), None);
     let key = Key::new(cluster.namespace(), cluster.name());
     Some(Operation::Patch { resource: CLUSTERS, key, subresource: "", strategy: PatchStrategy::Merge, patch })
 }

@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
+use wheelhouse_kinds::fleet::annotations::{CLUSTER, EXPIRES};
 use wheelhouse_kinds::fleet::{Cluster, NodeGroup};
 use wheelhouse_kinds::plan::{DeleteOptions, Effect, EffectKind, Operation, PatchStrategy, Plan};
 use wheelhouse_kinds::reconciler::{Context, Reconciler, Trigger};
@@ -29,11 +30,6 @@ pub const LIFE: Duration = Duration::from_secs(24 * 3600);
 const RENEW: Duration = Duration::from_secs(12 * 3600);
 /// How long after a failed effect the next attempt is made.
 const RETRY: Duration = Duration::from_secs(5);
-
-/// The cluster of a Secret, `<namespace>/<name>`.
-const CLUSTER_ANNOTATION: &str = "fleet.wheelhouse.dev/cluster";
-/// Seconds since 1970.
-const EXPIRES_ANNOTATION: &str = "fleet.wheelhouse.dev/expires";
 
 pub struct NodeGroupAccessReconciler {
     pub settings: Settings,
@@ -64,7 +60,7 @@ impl Reconciler for NodeGroupAccessReconciler {
     fn reconcile(&self, key: &Key, view: &View, cx: &Context<'_>, memory: &mut Memory) -> Plan {
         let mut plan = Plan::default();
         let cluster = view.get::<Cluster>(&key.namespace, &key.name).filter(|cluster| !cluster.is_deleting());
-        let of_cluster = |record: &&Arc<Record>| annotation(record, CLUSTER_ANNOTATION) == Some(format!("{}/{}", key.namespace, key.name).as_str());
+        let of_cluster = |record: &&Arc<Record>| CLUSTER.get(&record.meta).as_ref() == Some(key);
         let kept: Vec<&Arc<Record>> = view.records(&SECRETS, Some(NODE_GROUP_ACCESS_NAMESPACE)).filter(of_cluster).collect();
         let has_groups = view
             .records(&NODE_GROUPS, Some(&key.namespace))
@@ -80,8 +76,7 @@ impl Reconciler for NodeGroupAccessReconciler {
             return plan;
         };
         let present = kept.iter().find(|secret| *secret.key.name == *id);
-        let expires =
-            present.and_then(|secret| annotation(secret, EXPIRES_ANNOTATION)?.parse().ok()).map_or(Timestamp::default(), Timestamp::from_secs);
+        let expires = present.and_then(|secret| EXPIRES.get(&secret.meta)).unwrap_or_default();
         let renew_at = Timestamp::from_micros(expires.as_micros() - i64::try_from(RENEW.as_micros()).unwrap_or(0));
         // A leader whose clock was ahead has issued a certificate that is not valid yet.
         let issued = Timestamp::from_secs(expires.as_secs() - LIFE.as_secs().cast_signed());
@@ -114,20 +109,20 @@ impl Reconciler for NodeGroupAccessReconciler {
 
 /// The effect's answer as a Secret: `{"kubeconfig": base64, "expires": seconds}`.
 fn keep(cluster: &Key, id: &str, answer: &Value, present: bool) -> Operation {
-    let expires = answer["expires"].as_i64().unwrap_or(0).to_string();
+    let expires = Timestamp::from_secs(answer["expires"].as_i64().unwrap_or(0));
     let data = json!({"kubeconfig": answer["kubeconfig"]});
     if present {
-        let patch = json!({"metadata": {"annotations": {EXPIRES_ANNOTATION: expires}}, "data": data});
+        let patch = EXPIRES.set_in(json!({"data": data}), &expires);
         let key = Key::new(NODE_GROUP_ACCESS_NAMESPACE, id);
         return Operation::Patch { resource: SECRETS, key, subresource: "", strategy: PatchStrategy::Merge, patch };
     }
-    let object = json!({
+    let mut object = json!({
         "apiVersion": "v1", "kind": "Secret", "type": "fleet.wheelhouse.dev/node-group-access",
-        "metadata": {"name": id, "namespace": NODE_GROUP_ACCESS_NAMESPACE, "labels": {CLUSTER_LABEL: id}, "annotations": {
-            CLUSTER_ANNOTATION: format!("{}/{}", cluster.namespace, cluster.name), EXPIRES_ANNOTATION: expires,
-        }},
+        "metadata": {"name": id, "namespace": NODE_GROUP_ACCESS_NAMESPACE, "labels": {CLUSTER_LABEL: id}},
         "data": data,
     });
+    CLUSTER.set(&mut object, cluster);
+    EXPIRES.set(&mut object, &expires);
     Operation::Create { resource: SECRETS, namespace: NODE_GROUP_ACCESS_NAMESPACE.to_owned(), object }
 }
 
@@ -139,10 +134,6 @@ fn names_other_endpoint(record: &Record, endpoint: &str) -> bool {
     server.is_some_and(|server| server.trim_matches('"') != endpoint)
 }
 
-fn annotation<'a>(record: &'a Record, name: &str) -> Option<&'a str> {
-    record.meta.annotations.as_ref()?.get(name).map(String::as_str)
-}
-
 fn cluster_of_group(_: &View, change: &ObjectChange) -> Vec<Key> {
     let sides = [&change.old, &change.new].into_iter().flatten();
     let groups = sides.filter_map(|record| record.typed::<NodeGroup>());
@@ -151,8 +142,7 @@ fn cluster_of_group(_: &View, change: &ObjectChange) -> Vec<Key> {
 
 fn cluster_of_secret(_: &View, change: &ObjectChange) -> Vec<Key> {
     let record = change.new.as_ref().or(change.old.as_ref()).filter(|record| &*record.key.namespace == NODE_GROUP_ACCESS_NAMESPACE);
-    let named = record.and_then(|record| annotation(record, CLUSTER_ANNOTATION)?.split_once('/').map(|(ns, name)| Key::new(ns, name)));
-    named.into_iter().collect()
+    record.and_then(|record| CLUSTER.get(&record.meta)).into_iter().collect()
 }
 
 #[cfg(test)]

@@ -4,12 +4,11 @@
 use std::collections::BTreeMap;
 
 use wheelhouse_base::HostName;
+use wheelhouse_kinds::fleet::annotations::TRANSFER_LEADERSHIP;
 
 use crate::placement::HostFacts;
 
-/// On the ControlPlaneReplica of a leader: `[term, replica id]`. If it still leads in that term, it
-/// tries once to transfer its leadership to that replica.
-pub const TRANSFER_ANNOTATION: &str = "fleet.wheelhouse.dev/transfer-leadership";
+pub const TRANSFER_ANNOTATION: &str = TRANSFER_LEADERSHIP.key;
 
 /// One running cluster.
 #[derive(Clone, Debug)]

@@ -7,11 +7,11 @@ use serde_json::json;
 use tokio::sync::watch;
 use wheelhouse_base::{Clock, SystemClock, Timestamp};
 use wheelhouse_client::{Client, PatchKind};
-use wheelhouse_fleet::capacity::{MACHINE_ANNOTATION, Machine};
+use wheelhouse_fleet::capacity::{MACHINE, Machine};
 use wheelhouse_fleet::facts::CLOCK_SKEW;
 use wheelhouse_kinds::fleet::conditions::{self, ARCHIVE_MISSING, MEMORY_PRESSURE, READY, Reading, reason};
-use wheelhouse_kinds::fleet::host::{HostMinors, HostSpec, VISIBILITY_ANNOTATION, capabilities};
-use wheelhouse_kinds::fleet::{GROUP, Host, VERSION};
+use wheelhouse_kinds::fleet::host::{HostMinors, HostSpec, capabilities};
+use wheelhouse_kinds::fleet::{GROUP, Host, VERSION, annotations};
 use wheelhouse_runtime::Stop;
 
 use crate::directory::HostFile;
@@ -135,9 +135,11 @@ impl Registration {
         status.minors = Some(HostMinors::of_this_build(&self.incarnation));
         status.replicas = vitals.replicas;
         status.leaders = vitals.leaders;
-        let mut annotations = json!({VISIBILITY_ANNOTATION: self.incarnation, MACHINE_ANNOTATION: json!(machine).to_string()});
-        annotations[capabilities::ANNOTATION] = capabilities::of_this_build(&self.incarnation).into();
-        hosts.patch::<Host>(name, "status", PatchKind::Merge, MANAGER, &json!({"metadata": {"annotations": annotations}, "status": status})).await?;
+        let mut patch = json!({"status": status});
+        annotations::VISIBILITY_INCARNATION.set(&mut patch, self.incarnation.as_str());
+        MACHINE.set(&mut patch, machine);
+        annotations::CAPABILITIES.set(&mut patch, capabilities::of_this_build(&self.incarnation).as_str());
+        hosts.patch::<Host>(name, "status", PatchKind::Merge, MANAGER, &patch).await?;
         Ok(())
     }
 }

@@ -8,17 +8,14 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 use wheelhouse_client::{Api, ClientError, ListOptions, PatchKind};
-use wheelhouse_kinds::fleet::ApiKey;
+use wheelhouse_kinds::fleet::{ApiKey, annotations};
 use wheelhouse_kinds::plan::DeleteOptions;
 
 use crate::auth::SCOPE_LABEL;
 use crate::draw::{Draw, random_bytes};
 use crate::problem::Problem;
-
-/// Set to a random value, only to change the key's resourceVersion.
-const GUARD_ANNOTATION: &str = "fleet.wheelhouse.dev/revocation-guard";
 
 /// Conflicts need concurrent revocations of the same tenant's oldest keys, so a few attempts are enough.
 const MAX_ATTEMPTS: usize = 16;
@@ -61,7 +58,7 @@ pub fn refusal() -> Problem {
 }
 
 async fn delete_guarded(keys: &Api<'_>, target: &ApiKey, remaining: &ApiKey) -> Result<(), ClientError> {
-    let guard = json!({"metadata": {"annotations": {GUARD_ANNOTATION: Draw::fresh().id(12)}}});
+    let guard = annotations::REVOCATION_GUARD.patch(Draw::fresh().id(12).as_str());
     keys.patch::<Value>(remaining.name(), "", PatchKind::Merge, "", &guard).await?;
     let unchanged = DeleteOptions { resource_version: target.metadata.resource_version.clone(), ..DeleteOptions::default() };
     keys.delete(target.name(), &unchanged).await.map(drop)

@@ -5,19 +5,16 @@
 
 use std::collections::BTreeSet;
 
-use wheelhouse_kinds::fleet::ApiKey;
+use wheelhouse_kinds::fleet::{Annotated, ApiKey, annotations};
 
 use crate::auth::Caller;
-
-/// On an ApiKey or a credential's Secret: a JSON list of users and `key:<id>`s, the creator first.
-pub(crate) const ANNOTATION: &str = "fleet.wheelhouse.dev/created-by";
 
 /// A key that replaces itself daily would grow its chain for ever.
 const MAX_LINKS: usize = 16;
 
-/// The annotation of a credential that the caller creates.
-pub(crate) fn of_new(caller: &Caller) -> String {
-    serde_json::json!(extended(caller.user(), of_key(caller.stored_key()))).to_string()
+/// Annotates a credential that the caller creates.
+pub(crate) fn record(credential: &mut impl Annotated, caller: &Caller) {
+    annotations::CREATED_BY.set(credential, &extended(caller.user(), of_key(caller.stored_key())));
 }
 
 /// Never drops the last link, which is the only one that can be a person.
@@ -30,13 +27,13 @@ fn extended(creator: &str, mut chain: Vec<String>) -> Vec<String> {
     chain
 }
 
-pub(crate) fn parse(annotation: Option<&str>) -> Vec<String> {
-    annotation.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
+pub(crate) fn recorded(credential: &impl Annotated) -> Vec<String> {
+    annotations::CREATED_BY.get(credential).unwrap_or_default()
 }
 
 /// A login stems from its user. A key of an older build names at most its creator.
 pub(crate) fn of_key(key: &ApiKey) -> Vec<String> {
-    let chain = parse(key.metadata.annotations.as_ref().and_then(|all| all.get(ANNOTATION)).map(String::as_str));
+    let chain = recorded(&key.metadata);
     if chain.is_empty() { [&key.spec.user, &key.spec.created_by].into_iter().filter(|name| !name.is_empty()).cloned().collect() } else { chain }
 }
 

@@ -21,8 +21,8 @@ use http_body_util::{BodyExt, LengthLimitError, Limited};
 use serde_json::json;
 use wheelhouse_base::limits::MAX_REQUEST_BYTES;
 use wheelhouse_kinds::fleet::cluster::backup::OriginKind;
-use wheelhouse_kinds::fleet::{self, Cluster, Role};
-use wheelhouse_pki::{IMPORTED_KEYS_ANNOTATION, ImportedKeys};
+use wheelhouse_kinds::fleet::{self, Cluster, Role, annotations};
+use wheelhouse_pki::ImportedKeys;
 use wheelhouse_tenant_types::{Import, ImportAttempt, ImportKeys, ImportRequest, ImportStart, parse};
 
 use crate::auth::Caller;
@@ -33,9 +33,6 @@ use crate::pages::Sent;
 use crate::problem::Problem;
 use crate::state::{App, operator_key};
 use crate::{clusters, host_routes, versions};
-
-/// The hash of the request that created the cluster. The same request gets the same cluster, so that an interrupted import can be run again.
-const REQUEST_ANNOTATION: &str = "fleet.wheelhouse.dev/import-request";
 
 /// For receiving a batch, and again for storing it. Both together stay below the client's limit of a minute.
 const STEP_TIMEOUT: Duration = Duration::from_secs(28);
@@ -52,26 +49,25 @@ pub async fn create(State(app): State<App>, caller: Caller, sent: Sent<ImportReq
     // Zero values get the defaults of a Cluster.
     let mut object = json!({
         "apiVersion": fleet::API_VERSION, "kind": "Cluster",
-        "metadata": {
-            "name": request.name, "namespace": caller.namespace(), "finalizers": [fleet::cluster::FINALIZER], "annotations": {REQUEST_ANNOTATION: hash},
-        },
+        "metadata": {"name": request.name, "namespace": caller.namespace(), "finalizers": [fleet::cluster::FINALIZER]},
         "spec": {
             "replicas": request.replicas.unwrap_or_default(), "network": request.network.unwrap_or_default(),
             "issuer": request.issuer.unwrap_or_default(), "origin": {"kind": OriginKind::Import}, "version": version,
         },
     });
+    annotations::IMPORT_REQUEST.set(&mut object, hash.as_str());
     if let Some(ranges) = request.additional_pod_cidrs {
         object["spec"]["additionalPodCIDRs"] = ranges.into();
     }
     if let Some(keys) = request.keys {
-        object["metadata"]["annotations"][IMPORTED_KEYS_ANNOTATION] = seal(&app, &caller, &request.name, keys).await?.into();
+        annotations::IMPORTED_KEYS.set(&mut object, seal(&app, &caller, &request.name, keys).await?.as_str());
     }
     crate::record::about_cluster(&request.name);
     // The cluster of an earlier attempt counts against the quota, so a creation can fail with either error.
     let cluster: Cluster = match caller.clusters().create(&object).await {
         Ok(cluster) => cluster,
         Err(error) => match clusters::find(&caller, &request.name).await {
-            Ok(cluster) if cluster.annotation(REQUEST_ANNOTATION) == Some(&hash) && !cluster.is_deleting() => cluster,
+            Ok(cluster) if annotations::IMPORT_REQUEST.text(&cluster.metadata) == Some(&hash) && !cluster.is_deleting() => cluster,
             Ok(_) => return Err(name_taken(&request.name)),
             Err(_) => return Err(clusters::quota(&caller, &error).unwrap_or_else(|| Problem::from_client("cluster", &request.name, &error))),
         },

@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
 use wheelhouse_client::PatchKind;
 use wheelhouse_kinds::fleet::Cluster;
+use wheelhouse_kinds::fleet::annotations::UPGRADES;
 use wheelhouse_kinds::fleet::cluster::upgrade::{self, Direction, Refusal, Report, Severity, Upgrade, UpgradePhase};
 use wheelhouse_meta::field::FieldErrorKind;
 use wheelhouse_schema::Minor;
@@ -29,8 +30,6 @@ use crate::problem::Problem;
 use crate::state::App;
 use crate::{record, versions};
 
-/// `request:order` for the cluster's last requests, newest first. The two ids differ where a request joined a running order.
-const HISTORY_ANNOTATION: &str = "fleet.wheelhouse.dev/upgrades";
 const HISTORY_LENGTH: usize = 32;
 pub const ID_LENGTH: usize = 16;
 
@@ -147,15 +146,16 @@ impl Checked {
                 return Err(Problem::conflict(format!("cluster {name:?} changed during the check; look at its version before you try again")));
             }
             let entry = format!("{}:{}", self.wish.id, order.id);
-            if history(&cluster).any(|known| known == entry) {
+            if UPGRADES.items(&cluster.metadata).any(|known| known == entry) {
                 return Ok(cluster);
             }
-            let entries: Vec<&str> = std::iter::once(entry.as_str()).chain(history(&cluster)).take(HISTORY_LENGTH).collect();
-            let patch = json!({
-                "metadata": {"resourceVersion": cluster.metadata.resource_version, "annotations": {HISTORY_ANNOTATION: entries.join(",")}},
+            let entries = std::iter::once(entry.as_str()).chain(UPGRADES.items(&cluster.metadata)).take(HISTORY_LENGTH).map(str::to_owned);
+            let mut patch = json!({
+                "metadata": {"resourceVersion": cluster.metadata.resource_version},
                 // A merge patch keeps the fields that it omits, so `force` is spelled out.
                 "spec": {"upgrade": {"id": order.id, "from": order.from, "to": order.to, "force": order.force}},
             });
+            UPGRADES.set(&mut patch, Vec::from_iter(entries).as_slice());
             match caller.clusters().patch(&name, "", PatchKind::Merge, "", &patch).await {
                 Err(error) if error.is_conflict() && attempt < WRITE_ATTEMPTS => attempt += 1,
                 patched => return patched.map_err(|error| Problem::from_client("cluster", &name, &error)),
@@ -175,7 +175,7 @@ struct Wish {
 impl Wish {
     /// The order for this request: the one that it got before, an equal one that is running, or a new one. `None` if there is nothing to do.
     fn decide(&self, cluster: &Cluster, offered: &[Minor], now: Timestamp) -> Result<Option<Upgrade>, Problem> {
-        if let Some(earlier) = history(cluster).find_map(|entry| entry.strip_prefix(self.id.as_str())?.strip_prefix(':')) {
+        if let Some(earlier) = UPGRADES.items(&cluster.metadata).find_map(|entry| entry.strip_prefix(self.id.as_str())?.strip_prefix(':')) {
             return match cluster.spec.upgrade.as_ref().filter(|last| last.id == earlier) {
                 Some(last) if self.leads_to(last) && last.force == self.force && last.is_rollback() == (self.way == Way::Rollback) => {
                     Ok(Some(last.clone()))
@@ -216,10 +216,6 @@ impl Wish {
 pub(crate) fn refused_suspension(status: &Value) -> Option<&str> {
     let cause = status["details"]["causes"].as_array()?.iter().find(|cause| cause["field"] == "spec.suspended")?;
     FieldErrorKind::Forbidden.strip(cause["message"].as_str()?)
-}
-
-fn history(cluster: &Cluster) -> impl Iterator<Item = &str> {
-    cluster.annotation(HISTORY_ANNOTATION).into_iter().flat_map(|entries| entries.split(','))
 }
 
 /// The cluster's last order. One that the fleet has not reported yet is already running.
@@ -265,7 +261,7 @@ mod tests {
         let order = json!({"id": "b", "from": "v1.35", "to": "v1.36"});
         let reported = json!({"id": "b", "from": "v1.35", "to": "v1.36", "phase": phase});
         let status = json!({"proven": "1/1", "upgrade": reported, "rollbackUntil": "1970-01-01T00:01:00Z"});
-        let metadata = json!({"name": "shop", "annotations": {HISTORY_ANNOTATION: "c:b,b:b,a:a"}});
+        let metadata = json!({"name": "shop", "annotations": {UPGRADES.key: "c:b,b:b,a:a"}});
         serde_json::from_value(json!({"metadata": metadata, "spec": {"version": version, "upgrade": order}, "status": status})).unwrap()
     }
 

@@ -162,7 +162,7 @@ impl Search<'_> {
             let options = ListOptions { field_selector: format!("type={}", kind.secret_type), limit: MAX_LIMIT, ..ListOptions::default() };
             let stored: Vec<Value> = secrets.items(&options).await.map_err(|error| Problem::from_client(kind.what, "", &error))?;
             for secret in stored {
-                let chain = lineage::parse(secret["metadata"]["annotations"][lineage::ANNOTATION].as_str());
+                let chain = lineage::recorded(&secret);
                 let mut credential = of_secret(&kind, cluster, &secret, &chain);
                 let entry = recorded.iter().find(|entry| entry.kind == credential.kind && entry.id == credential.id);
                 if let Some(entry) = entry {

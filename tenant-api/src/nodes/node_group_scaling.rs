@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wheelhouse_kinds::fleet::NodeGroup;
+use wheelhouse_kinds::fleet::annotations::DISCARD_INSTANCES;
 use wheelhouse_tenant_types::NodeGroupPatch as Settings;
 use wheelhouse_tenant_types::consent::{self, Inventory, Request};
 use wheelhouse_tenant_types::group_volumes::{self, DISCARDS_ANNOTATION, RETAINED_PREFIX};
@@ -95,7 +96,7 @@ fn discards_with(group: &NodeGroup, ids: &[String]) -> Result<String, Problem> {
     let machines = group.status.iter().flat_map(|status| &status.instances);
     let out_of_service = machines.filter(|machine| ["NotReady", "Starting", "Draining"].contains(&machine.state.as_str()));
     let discardable: Vec<_> = out_of_service.filter(|machine| consent::find(&holders, &machine.node).is_some()).collect();
-    let earlier = group.annotation(DISCARDS_ANNOTATION).unwrap_or_default().split(',');
+    let earlier = DISCARD_INSTANCES.items(&group.metadata);
     let mut discards: BTreeSet<&str> = earlier.filter(|discard| retentions.values().any(|retention| retention == discard)).collect();
     for (index, id) in ids.iter().enumerate() {
         let id = id.strip_prefix(RETAINED_PREFIX).unwrap_or_default();

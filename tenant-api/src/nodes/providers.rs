@@ -52,7 +52,7 @@ fn registration(lease: &Lease) -> Option<Registration> {
     if Provider::ALL.contains(&name) {
         return Some(Registration::new(name, Vec::new()));
     }
-    serde_json::from_str(lease.metadata.annotations.as_ref()?.get(offer::ANNOTATION)?).ok()
+    offer::REGISTRATION.get(&lease.metadata)
 }
 
 fn is_held(lease: Lease, now: Timestamp) -> bool {

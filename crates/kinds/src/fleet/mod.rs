@@ -14,6 +14,8 @@
 //! The kinds have no protobuf form, like custom resources, and their schemas are built here in Rust.
 
 pub mod account_settings;
+mod annotation;
+pub mod annotations;
 pub mod api_key;
 pub mod audit_policy;
 pub mod cluster;
@@ -32,6 +34,7 @@ pub(crate) mod schema;
 pub mod tenant;
 
 pub use account_settings::AccountSettings;
+pub use annotation::{Annotated, Annotation};
 pub use api_key::ApiKey;
 pub use audit_policy::AuditPolicy;
 pub use cluster::Cluster;

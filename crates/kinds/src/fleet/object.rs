@@ -4,7 +4,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde::{Deserialize, Serialize};
 use wheelhouse_meta::field::{FieldError, Path};
 
-use super::{API_VERSION, tenant_of_namespace};
+use super::{API_VERSION, Annotated, tenant_of_namespace};
 use crate::framework::status::restore_other_part;
 use crate::kind::RequestContext;
 
@@ -59,7 +59,7 @@ impl<Spec, Status> Object<Spec, Status> {
     }
 
     pub fn annotation(&self, key: &str) -> Option<&str> {
-        self.metadata.annotations.as_ref()?.get(key).map(String::as_str)
+        self.metadata.read(key)
     }
 
     /// The error of a kind that belongs in a tenant's namespace and is elsewhere.
@@ -70,11 +70,7 @@ impl<Spec, Status> Object<Spec, Status> {
 
     /// `None` removes it.
     pub(super) fn set_annotation(&mut self, key: &str, value: Option<String>) {
-        if let Some(value) = value {
-            self.metadata.annotations.get_or_insert_default().insert(key.to_owned(), value);
-        } else if let Some(annotations) = &mut self.metadata.annotations {
-            annotations.remove(key);
-        }
+        self.metadata.write(key, value);
     }
 }
 

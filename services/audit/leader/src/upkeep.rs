@@ -12,8 +12,7 @@ use wheelhouse_base::ClusterId;
 use wheelhouse_client::PatchKind;
 use wheelhouse_kinds::fleet::cluster::backup::UNDELETE_WINDOW;
 use wheelhouse_kinds::fleet::limits::Limits;
-use wheelhouse_kinds::fleet::meter::{ARCHIVED_GIB_ANNOTATION, AUDIT_GIB_ANNOTATION};
-use wheelhouse_kinds::fleet::{Cluster, GROUP, VERSION};
+use wheelhouse_kinds::fleet::{Cluster, GROUP, VERSION, annotations};
 
 use crate::{Leading, Owner};
 
@@ -90,9 +89,11 @@ impl Leading {
         let log = LogId::cluster(&cluster.cluster_id());
         let audit = Log::expire(&self.bucket, &log, cluster.spec.limits.audit_bytes(), self.host.now()).await?;
         let archived = self.bucket.archived_bytes(&cluster.cluster_id()).await?;
-        let [audit, archived] = [audit >> 30, archived >> 30].map(|gib| (gib > 0).then(|| gib.to_string()));
-        if cluster.annotation(AUDIT_GIB_ANNOTATION) != audit.as_deref() || cluster.annotation(ARCHIVED_GIB_ANNOTATION) != archived.as_deref() {
-            let patch = json!({"metadata": {"uid": cluster.uid(), "annotations": {AUDIT_GIB_ANNOTATION: audit, ARCHIVED_GIB_ANNOTATION: archived}}});
+        let [audit, archived] = [audit >> 30, archived >> 30].map(|gib| (gib > 0).then_some(gib));
+        if annotations::AUDIT_GIB.get(&cluster.metadata) != audit || annotations::ARCHIVED_GIB.get(&cluster.metadata) != archived {
+            let mut patch = json!({"metadata": {"uid": cluster.uid()}});
+            annotations::AUDIT_GIB.set(&mut patch, audit.as_ref());
+            annotations::ARCHIVED_GIB.set(&mut patch, archived.as_ref());
             let system = self.loopback();
             system.api(GROUP, VERSION, "clusters", cluster.namespace()).patch::<Value>(cluster.name(), "", PatchKind::Merge, "", &patch).await?;
         }

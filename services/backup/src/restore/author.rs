@@ -6,8 +6,8 @@ use tokio::time::{sleep, timeout};
 use wheelhouse_access::audit::SERVICE_USER;
 use wheelhouse_apiserver::backup::rewinds::Rewind;
 use wheelhouse_base::{Point, Revision};
-use wheelhouse_kinds::fleet::cluster::backup::{Origin, OriginKind, RESTORE_AUTHOR_ANNOTATION};
-use wheelhouse_kinds::fleet::{ControlPlaneReplica, GROUP, SYSTEM_NAMESPACE, VERSION};
+use wheelhouse_kinds::fleet::cluster::backup::{Origin, OriginKind};
+use wheelhouse_kinds::fleet::{Annotation, ControlPlaneReplica, GROUP, SYSTEM_NAMESPACE, VERSION, annotations};
 use wheelhouse_mvcc::Txn;
 
 use super::step::Ending;
@@ -20,11 +20,11 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 impl Restorer<'_> {
     /// `None` if no restore runs, an older build ordered it, or the system cluster is down.
     pub(super) async fn author(&self) -> Option<String> {
-        self.own_annotation(RESTORE_AUTHOR_ANNOTATION).await
+        self.own_annotation(annotations::RESTORE_AUTHOR).await
     }
 
     /// Of this replica's object. `None` also if the system cluster is down.
-    pub(super) async fn own_annotation(&self, key: &str) -> Option<String> {
+    pub(super) async fn own_annotation(&self, annotation: Annotation<str>) -> Option<String> {
         let replicas = self.backup.service.system.api(GROUP, VERSION, "controlplanereplicas", SYSTEM_NAMESPACE);
         let name = ControlPlaneReplica::object_name(&self.replica.id.cluster, self.replica.id.replica);
         let lookup = async {
@@ -36,7 +36,7 @@ impl Restorer<'_> {
             }
         };
         let own = timeout(LOOKUP_TIMEOUT, Box::pin(lookup)).await.ok()??;
-        own.annotation(key).map(str::to_owned)
+        annotation.get(&own.metadata)
     }
 
     /// Empty for a restore that has failed, or whose last transaction has committed already.

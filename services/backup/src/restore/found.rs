@@ -7,7 +7,8 @@ use wheelhouse_apiserver::backup::RecallError;
 use wheelhouse_apiserver::version;
 use wheelhouse_archive::{Archive, Bucket, Recalled, Selection};
 use wheelhouse_base::{Moment, Point, Revision, Timestamp};
-use wheelhouse_kinds::fleet::cluster::backup::{Origin, OriginKind, UNDELETED_ANNOTATION};
+use wheelhouse_kinds::fleet::annotations::UNDELETED;
+use wheelhouse_kinds::fleet::cluster::backup::{Origin, OriginKind};
 use wheelhouse_mvcc::{Command, Txn};
 use wheelhouse_schema::Minor;
 
@@ -121,7 +122,7 @@ impl Restorer<'_> {
         let select = if origin.kind == OriginKind::Clone { rules::clone } else { rules::recovery };
         let mut wanted = self.replica.server.cpu().compute("archive", || select(&state)).await;
         let of_groups = self.replica.server.cpu().compute("archive", || rules::nodes_of_groups(&wanted)).await;
-        if !of_groups.is_empty() && self.own_annotation(UNDELETED_ANNOTATION).await == Some(origin.id()) {
+        if !of_groups.is_empty() && self.own_annotation(UNDELETED).await == Some(origin.id()) {
             // Their machines ended with the cluster. The garbage collectors remove their pods and Leases.
             wanted.retain(|key, _| !of_groups.contains(key));
         }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use wheelhouse_client::{Client, ClientError, ListOptions, PatchKind};
-use wheelhouse_kinds::fleet::host::EVACUATE_ANNOTATION;
+use wheelhouse_kinds::fleet::annotations::EVACUATE;
 
 use crate::args::{Host, Output};
 use crate::error::CliError;
@@ -34,12 +34,12 @@ pub async fn run(system: &System, output: Output, command: Host) -> Result<(), C
             Ok(())
         }
         Host::Uncordon { name } => {
-            mark(&client, &name, json!({"spec": {"unschedulable": false}, "metadata": {"annotations": {EVACUATE_ANNOTATION: null}}})).await?;
+            mark(&client, &name, EVACUATE.set_in(json!({"spec": {"unschedulable": false}}), None)).await?;
             output::result(output, &json!({"name": name, "state": "Uncordoned"}), &format!("Host {name} uncordoned."));
             Ok(())
         }
         Host::Evacuate { name, wait } => {
-            mark(&client, &name, json!({"spec": {"unschedulable": true}, "metadata": {"annotations": {EVACUATE_ANNOTATION: "true"}}})).await?;
+            mark(&client, &name, EVACUATE.set_in(json!({"spec": {"unschedulable": true}}), &true)).await?;
             output::result(output, &json!({"name": name, "state": "Evacuating"}), &format!("Host {name} is being evacuated."));
             match wait.wait {
                 Some(limit) => evacuated(&client, output, &name, limit).await,
@@ -83,7 +83,7 @@ async fn list(client: &Client, output: Output) -> Result<(), CliError> {
 }
 
 fn is_evacuating(host: &Value) -> bool {
-    host["metadata"]["annotations"][EVACUATE_ANNOTATION] == "true"
+    EVACUATE.get(host) == Some(true)
 }
 
 /// Waits until no replica is assigned to the host any more.

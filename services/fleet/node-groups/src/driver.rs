@@ -63,7 +63,7 @@ pub async fn run(controller: Controller, system: Client, stop: impl Future<Outpu
     let controller = Arc::new(controller);
     let registration = controller.provider.registration();
     let mut election = Election::new(system.clone(), SYSTEM_NAMESPACE, &format!("{}{}", offer::LEASE_PREFIX, registration.offer.name));
-    election.annotations.insert(offer::ANNOTATION.to_owned(), serde_json::json!(registration).to_string());
+    election.annotations.extend([offer::REGISTRATION.entry(&registration)]);
     let mut stopping = false;
     tokio::pin!(stop);
     while !stopping {

@@ -16,18 +16,15 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde_json::json;
 use wheelhouse_kinds::fleet::cluster::backup::OriginKind;
 use wheelhouse_kinds::fleet::conditions::{self, ARCHIVED, READY, Reading, reason};
-use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica, Host, SYSTEM_NAMESPACE};
+use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica, Host, SYSTEM_NAMESPACE, annotations};
 use wheelhouse_kinds::plan::Operation;
 
 use super::{Subject, replicas, restores};
 use crate::names::{SERVICE_SETTINGS, SETTINGS_KEY};
 use crate::service_settings;
 
-/// `"true"` on a Cluster lets it stop without its last upload.
-pub const SKIP_ANNOTATION: &str = "fleet.wheelhouse.dev/skip-archive";
-
-/// On a suspended Cluster: start its stores for another upload. The fleet removes it.
-pub const UPLOAD_AGAIN_ANNOTATION: &str = "fleet.wheelhouse.dev/archive-again";
+pub const SKIP_ANNOTATION: &str = annotations::SKIP_ARCHIVE.key;
+pub const UPLOAD_AGAIN_ANNOTATION: &str = annotations::ARCHIVE_AGAIN.key;
 
 /// The reasons of a false condition.
 pub const FAILURES: [&str; 3] = [reason::BEHIND, INCOMPLETE, MISSING];
@@ -184,10 +181,9 @@ pub(super) fn prepare_deletion(subject: &Subject<'_>) -> Vec<Operation> {
 
 /// Removes the request for another upload once it has had its effect.
 pub(super) fn acknowledge_request(subject: &Subject<'_>) -> Option<Operation> {
-    subject.cluster.annotation(UPLOAD_AGAIN_ANNOTATION)?;
+    annotations::ARCHIVE_AGAIN.text(&subject.cluster.metadata)?;
     let is_void = !subject.is_suspended() || !subject.has_archive() || is_skipped(&subject.cluster);
-    (is_void || group(subject).all(|replica| is_quiet(replica)))
-        .then(|| subject.patch_cluster("", json!({"metadata": {"annotations": {UPLOAD_AGAIN_ANNOTATION: null}}})))
+    (is_void || group(subject).all(|replica| is_quiet(replica))).then(|| subject.patch_cluster("", annotations::ARCHIVE_AGAIN.patch(None)))
 }
 
 /// Whether an undelete would find a state.
@@ -217,7 +213,7 @@ fn is_due(subject: &Subject<'_>) -> bool {
     let all_suspended = group(subject).all(|replica| replica.spec.suspended);
     let has_stopped = all_suspended && group(subject).any(|replica| !replica.spec.moving);
     if !cluster.is_deleting() {
-        return !has_stopped || cluster.annotation(UPLOAD_AGAIN_ANNOTATION).is_some();
+        return !has_stopped || annotations::ARCHIVE_AGAIN.text(&cluster.metadata).is_some();
     }
     // The clusters of a deleted account cannot be undeleted.
     subject.has_tenant()
@@ -293,7 +289,7 @@ fn has_lost_quorum(subject: &Subject<'_>) -> bool {
 }
 
 fn is_skipped(cluster: &Cluster) -> bool {
-    cluster.annotation(SKIP_ANNOTATION) == Some("true")
+    annotations::SKIP_ARCHIVE.get(&cluster.metadata) == Some(true)
 }
 
 fn is_recovery(cluster: &Cluster) -> bool {

@@ -6,15 +6,12 @@ use k8s_openapi::api::core::v1::{ConfigMap, Namespace, Secret};
 use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::fleet::cluster::backup::{DeletedCluster, OriginKind};
-use wheelhouse_kinds::fleet::{Cluster, SYSTEM_NAMESPACE};
+use wheelhouse_kinds::fleet::{Cluster, SYSTEM_NAMESPACE, annotations};
 use wheelhouse_kinds::plan::{DeleteOptions, Operation, PatchStrategy};
 use wheelhouse_kinds::view::Key;
 
 use super::{Subject, archiving};
 use crate::names::{BUNDLE_KEY, BUNDLE_TYPE, CLUSTER_LABEL, CONFIG_MAPS, SECRETS, bundle_name};
-
-/// On the Secret: `<namespace>/<name>` of its Cluster.
-pub(super) const OWNER_ANNOTATION: &str = "fleet.wheelhouse.dev/cluster";
 
 /// On the Secret of a deleted cluster: seconds since 1970.
 pub const DELETED_AT_LABEL: &str = "fleet.wheelhouse.dev/deleted-at";
@@ -30,9 +27,9 @@ pub struct Owner {
 
 impl Owner {
     pub fn of(secret: &Secret) -> Option<Self> {
-        let (namespace, name) = secret.metadata.annotations.as_ref()?.get(OWNER_ANNOTATION)?.split_once('/')?;
+        let Key { namespace, name } = annotations::CLUSTER.get(&secret.metadata)?;
         let deleted_at = secret.metadata.labels.as_ref().and_then(|labels| labels.get(DELETED_AT_LABEL)?.parse().ok());
-        Some(Self { namespace: namespace.to_owned(), name: name.to_owned(), deleted_at: deleted_at.map(Timestamp::from_secs) })
+        Some(Self { namespace: namespace.to_string(), name: name.to_string(), deleted_at: deleted_at.map(Timestamp::from_secs) })
     }
 }
 
@@ -48,14 +45,14 @@ pub(super) enum Custody {
 /// The Secret for a wrapped bundle in base64.
 pub fn bundle_secret(cluster: &Cluster, wrapped: &Value) -> Value {
     let id = cluster.cluster_id();
-    json!({
+    let secret = json!({
         "apiVersion": "v1",
         "kind": "Secret",
-        "metadata": {"name": bundle_name(&id), "namespace": SYSTEM_NAMESPACE, "labels": {CLUSTER_LABEL: id},
-            "annotations": {OWNER_ANNOTATION: owner_name(cluster)}},
+        "metadata": {"name": bundle_name(&id), "namespace": SYSTEM_NAMESPACE, "labels": {CLUSTER_LABEL: id}},
         "type": BUNDLE_TYPE,
         "data": {BUNDLE_KEY: wrapped},
-    })
+    });
+    annotations::CLUSTER.set_in(secret, &Key::new(cluster.namespace(), cluster.name()))
 }
 
 pub(super) fn check(subject: &Subject<'_>) -> Custody {
@@ -105,15 +102,11 @@ impl Subject<'_> {
 }
 
 fn mark(secret: &Secret, owner: &Cluster, deleted_at: Option<Timestamp>) -> Operation {
-    let patch = json!({"metadata": {
+    let mut patch = json!({"metadata": {
         "resourceVersion": secret.metadata.resource_version,
         "labels": {DELETED_AT_LABEL: deleted_at.map(|at| at.as_secs().to_string()), OPEN_LOG_LABEL: deleted_at.map(|_| "true")},
-        "annotations": {OWNER_ANNOTATION: owner_name(owner)},
     }});
+    annotations::CLUSTER.set(&mut patch, &Key::new(owner.namespace(), owner.name()));
     let key = Key::new(SYSTEM_NAMESPACE, secret.metadata.name.clone().unwrap_or_default());
     Operation::Patch { resource: SECRETS, key, subresource: "", strategy: PatchStrategy::Merge, patch }
-}
-
-fn owner_name(cluster: &Cluster) -> String {
-    format!("{}/{}", cluster.namespace(), cluster.name())
 }

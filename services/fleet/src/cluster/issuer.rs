@@ -8,8 +8,8 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::Secret;
 use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
-use wheelhouse_kinds::fleet::SYSTEM_NAMESPACE;
-use wheelhouse_kinds::fleet::cluster::{ClusterStatus, ROTATE_ISSUER_KEY_ANNOTATION};
+use wheelhouse_kinds::fleet::cluster::ClusterStatus;
+use wheelhouse_kinds::fleet::{SYSTEM_NAMESPACE, annotations};
 use wheelhouse_kinds::plan::{Operation, PatchStrategy, Plan};
 use wheelhouse_kinds::time::api_time;
 use wheelhouse_kinds::view::Key;
@@ -21,9 +21,6 @@ use crate::rotation::{Action, KeyKind, KeyStatus, Phase, Request, Status};
 
 /// Between attempts to retire a key. Each reads the cluster, which loads an idle one.
 const RETIRE_RETRY: Duration = Duration::from_secs(24 * 3600);
-
-/// On the bundle's Secret: the id of the last request made here. The rotation's status names only the latest request, which may be an operator's.
-const ASKED_ANNOTATION: &str = "fleet.wheelhouse.dev/issuer-request";
 
 /// How many dependents of the old key the status names.
 const NAMED: usize = 3;
@@ -44,7 +41,7 @@ pub(super) fn report(subject: &Subject<'_>, status: &mut ClusterStatus, plan: &m
     } else {
         status.issuer_keys.clear();
         status.issuer_rotation.clear();
-        Published::of(&json!({"metadata": {"annotations": secret.metadata.annotations}})).map(|_| Published::withdrawal())
+        Published::of(&secret.metadata).map(|_| Published::withdrawal())
     };
     if let Some(mut patch) = patch {
         patch["metadata"]["resourceVersion"] = json!(secret.metadata.resource_version);
@@ -56,7 +53,7 @@ pub(super) fn report(subject: &Subject<'_>, status: &mut ClusterStatus, plan: &m
 /// Returns a merge patch for the Secret. The status keeps its keys until there are newer ones.
 fn publish(subject: &Subject<'_>, secret: &Value, status: &mut ClusterStatus, plan: &mut Plan) -> Option<Value> {
     let Some(published) = Published::of(secret).filter(|_| !Published::is_outdated(secret)) else { return Published::request(secret) };
-    let step = next(&published, secret, subject.cluster.annotation(ROTATE_ISSUER_KEY_ANNOTATION), subject.now);
+    let step = next(&published, secret, annotations::ROTATE_ISSUER_KEY.text(&subject.cluster.metadata), subject.now);
     status.issuer_keys = published.keys;
     status.issuer_rotation = step.progress;
     if let Some(at) = step.look_again {
@@ -68,9 +65,7 @@ fn publish(subject: &Subject<'_>, secret: &Value, status: &mut ClusterStatus, pl
 
 /// The merge patch that submits a request and remembers it.
 fn submission(request: &Request) -> Value {
-    let mut patch = request.patch();
-    patch["metadata"]["annotations"][ASKED_ANNOTATION] = request.id.as_str().into();
-    patch
+    annotations::ISSUER_REQUEST.set_in(request.patch(), request.id.as_str())
 }
 
 /// `unwanted` is the id of the key that the tenant last asked to replace.
@@ -101,7 +96,7 @@ fn retire(key: &KeyStatus, secret: &Value, now: Timestamp) -> Step {
     }
     let attempt = now.since(due).as_secs() / RETIRE_RETRY.as_secs();
     let id = format!("issuer-retire-{}-{attempt}", key.active_since);
-    let is_asked = secret["metadata"]["annotations"][ASKED_ANNOTATION] == id.as_str();
+    let is_asked = annotations::ISSUER_REQUEST.text(secret) == Some(id.as_str());
     let is_refused = is_asked && Request::pending(secret).is_none_or(|pending| pending.id != id);
     let progress = if is_refused {
         let named: Vec<&str> = key.dependents.iter().take(NAMED).map(String::as_str).collect();

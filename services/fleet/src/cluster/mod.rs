@@ -33,6 +33,7 @@ use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::api::rbac::v1::{Role, RoleBinding};
 use serde_json::{Value, json};
 use wheelhouse_base::{ClusterId, HostName, ReplicaId, Timestamp};
+use wheelhouse_kinds::fleet::annotations::CLUSTER;
 use wheelhouse_kinds::fleet::cluster::FINALIZER;
 use wheelhouse_kinds::fleet::conditions::{self, READY};
 use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica, Host, SYSTEM_NAMESPACE, Tenant, tenant_namespace, tenant_of_namespace};
@@ -325,8 +326,7 @@ fn clusters_of_tenant(view: &View, change: &ObjectChange) -> Vec<Key> {
 
 fn cluster_of_bundle(_: &View, change: &ObjectChange) -> Vec<Key> {
     let record = change.new.as_ref().or(change.old.as_ref());
-    let named = record.and_then(|r| r.meta.annotations.as_ref()?.get(custody::OWNER_ANNOTATION)?.split_once('/').map(|(ns, n)| Key::new(ns, n)));
-    named.into_iter().collect()
+    record.and_then(|record| CLUSTER.get(&record.meta)).into_iter().collect()
 }
 
 #[cfg(test)]

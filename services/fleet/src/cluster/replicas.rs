@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use serde_json::json;
 use wheelhouse_base::{ClusterId, ReplicaId, Timestamp};
+use wheelhouse_kinds::fleet::annotations::{RESTORE_AUTHOR, UNDELETED};
 use wheelhouse_kinds::fleet::cluster::Member;
-use wheelhouse_kinds::fleet::cluster::backup::{RESTORE_AUTHOR_ANNOTATION, UNDELETED_ANNOTATION};
 use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
 use wheelhouse_kinds::fleet::conditions::{self, READY, reason};
 use wheelhouse_kinds::fleet::control_plane_replica::{ClusterRef, FINALIZER, ReplicaSpec, Role};
@@ -135,7 +135,7 @@ fn create(subject: &Subject<'_>, member: &Member, settings: &ClusterSettings) ->
     replica.metadata.finalizers = Some(vec![FINALIZER.to_owned()]);
     replica.metadata.labels = Some([(CLUSTER_LABEL.to_owned(), subject.id.to_string())].into());
     let mut annotated = annotations(settings, restores::author(&subject.cluster));
-    annotated.extend(subject.cluster.annotation(UNDELETED_ANNOTATION).map(|origin| (UNDELETED_ANNOTATION.to_owned(), origin.to_owned())));
+    annotated.extend(UNDELETED.text(&subject.cluster.metadata).map(|origin| UNDELETED.entry(origin)));
     replica.metadata.annotations = Some(annotated).filter(|annotations| !annotations.is_empty());
     let object = serde_json::to_value(&replica).unwrap_or_default();
     Operation::Create { resource: REPLICAS, namespace: SYSTEM_NAMESPACE.to_owned(), object }
@@ -144,7 +144,7 @@ fn create(subject: &Subject<'_>, member: &Member, settings: &ClusterSettings) ->
 fn update(subject: &Subject<'_>, replica: &ControlPlaneReplica, settings: &ClusterSettings) -> Option<Operation> {
     let member = Member { replica_id: replica.spec.replica_id, host: replica.spec.host.clone() };
     let wanted = ReplicaSpec { origin: replica.spec.origin.clone(), ..spec(subject, &member, founding::is_founder(subject, replica)) };
-    let stored = annotations(&ClusterSettings::annotated(&replica.metadata), replica.annotation(RESTORE_AUTHOR_ANNOTATION));
+    let stored = annotations(&ClusterSettings::annotated(&replica.metadata), RESTORE_AUTHOR.text(&replica.metadata));
     let annotated = annotations(settings, restores::author(&subject.cluster));
     if (wanted == replica.spec && stored == annotated) || replica.is_deleting() {
         return None;
@@ -158,7 +158,7 @@ fn update(subject: &Subject<'_>, replica: &ControlPlaneReplica, settings: &Clust
 /// The orders that a replica's spec has no field for.
 fn annotations(settings: &ClusterSettings, restore_author: Option<&str>) -> BTreeMap<String, String> {
     let mut annotations = settings.annotations();
-    annotations.extend(restore_author.map(|user| (RESTORE_AUTHOR_ANNOTATION.to_owned(), user.to_owned())));
+    annotations.extend(restore_author.map(|user| RESTORE_AUTHOR.entry(user)));
     annotations
 }
 

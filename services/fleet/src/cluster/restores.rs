@@ -3,15 +3,12 @@
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use wheelhouse_kinds::fleet::cluster::backup::{Origin, OriginKind, RESTORE_AUTHOR_ANNOTATION, Restore, RestorePhase, RestoreStatus};
+use wheelhouse_kinds::fleet::cluster::backup::{Origin, OriginKind, Restore, RestorePhase, RestoreStatus};
 use wheelhouse_kinds::fleet::conditions::{READY, Reading, reason};
-use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica};
+use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica, annotations};
 use wheelhouse_kinds::plan::Operation;
 
 use super::{Subject, replicas};
-
-/// On a Cluster: the id of the restore that its `spec.origin` was written for.
-const REFOUNDED_ANNOTATION: &str = "fleet.wheelhouse.dev/refounded-for";
 
 /// What a leader reports if its host has no archive.
 pub const NO_ARCHIVE: &str = "backups are off: the host runs without --archive";
@@ -46,23 +43,23 @@ pub(super) fn order(cluster: &Cluster) -> Option<Restore> {
 /// Who ordered the restore that is running.
 pub(super) fn author(cluster: &Cluster) -> Option<&str> {
     let restore = cluster.spec.restore.as_ref().filter(|_| cluster.is_restoring())?;
-    cluster.annotation(RESTORE_AUTHOR_ANNOTATION)?.strip_prefix(restore.id.as_str())?.strip_prefix(':')
+    annotations::RESTORE_AUTHOR.text(&cluster.metadata)?.strip_prefix(restore.id.as_str())?.strip_prefix(':')
 }
 
 /// Gives up the members of a cluster that has lost its quorum, and orders a new group from its archive. Empty unless that is asked for.
 pub(super) fn refound(subject: &Subject<'_>) -> Vec<Operation> {
     let cluster = &subject.cluster;
     let asked = cluster.spec.restore.as_ref().filter(|restore| restore.lost && cluster.is_restoring());
-    let Some(restore) = asked.filter(|restore| cluster.annotation(REFOUNDED_ANNOTATION) != Some(&restore.id)) else { return Vec::new() };
+    let Some(restore) = asked.filter(|restore| annotations::REFOUNDED_FOR.text(&cluster.metadata) != Some(&restore.id)) else { return Vec::new() };
     let origin = Origin::recovery_of(subject.id.clone(), restore.at, cluster.spec.last_replica_id);
-    let metadata = json!({"uid": cluster.uid(), "annotations": {REFOUNDED_ANNOTATION: restore.id}});
+    let order = json!({"metadata": {"uid": cluster.uid()}, "spec": {"origin": origin, "members": null, "upgrade": null}});
     vec![
         // First, because only a cluster that has no proof and no voters gets a founder.
         subject.patch_cluster(
             "status",
             json!({"metadata": {"resourceVersion": cluster.metadata.resource_version}, "status": {"proven": null, "members": null}}),
         ),
-        subject.patch_cluster("", json!({"metadata": metadata, "spec": {"origin": origin, "members": null, "upgrade": null}})),
+        subject.patch_cluster("", annotations::REFOUNDED_FOR.set_in(order, restore.id.as_str())),
     ]
 }
 

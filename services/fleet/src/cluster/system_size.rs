@@ -3,14 +3,14 @@
 //! It shrinks again when hosts leave, because five replicas would block every evacuation. A size that an operator has set stays.
 
 use serde_json::json;
+use wheelhouse_kinds::fleet::annotations::SIZE;
 use wheelhouse_kinds::plan::Operation;
 
 use super::Subject;
 use crate::facts;
 use crate::placement::HostFacts;
 
-/// On the system Cluster: [`GROWN`] while the fleet has set five replicas. Any other value leaves the size to the operator.
-const ANNOTATION: &str = "fleet.wheelhouse.dev/size";
+/// The value of [`SIZE`] while the fleet has set five replicas.
 const GROWN: &str = "grown";
 
 const SMALL: i64 = 3;
@@ -25,11 +25,11 @@ pub(super) fn adjust(subject: &Subject<'_>) -> Option<Operation> {
     };
     let hosts: Vec<HostFacts> = facts::hosts(subject.view).into_iter().filter(stays).collect();
     let live = hosts.iter().filter(|host| host.silent_since.is_none()).count();
-    let (replicas, mark) = match (cluster.spec.replicas, cluster.annotation(ANNOTATION)) {
+    let (replicas, mark) = match (cluster.spec.replicas, SIZE.text(&cluster.metadata)) {
         (SMALL, None | Some(GROWN)) if live >= LARGE as usize => (LARGE, Some(GROWN)),
         (LARGE, Some(GROWN)) if hosts.len() < LARGE as usize => (SMALL, None),
         _ => return None,
     };
-    let metadata = json!({"resourceVersion": cluster.metadata.resource_version, "annotations": {ANNOTATION: mark}});
-    Some(subject.patch_cluster("", json!({"metadata": metadata, "spec": {"replicas": replicas}})))
+    let patch = json!({"metadata": {"resourceVersion": cluster.metadata.resource_version}, "spec": {"replicas": replicas}});
+    Some(subject.patch_cluster("", SIZE.set_in(patch, mark)))
 }

@@ -19,7 +19,8 @@ use std::time::Duration;
 
 use serde_json::json;
 use wheelhouse_base::Timestamp;
-use wheelhouse_kinds::fleet::meter::{ARCHIVED_GIB_ANNOTATION, AUDIT_GIB_ANNOTATION, Amounts, KEPT_MONTHS, MeterSpec, Month, Row, add, level};
+use wheelhouse_kinds::fleet::annotations::{ARCHIVED_GIB, AUDIT_GIB};
+use wheelhouse_kinds::fleet::meter::{Amounts, KEPT_MONTHS, MeterSpec, Month, Row, add, level};
 use wheelhouse_kinds::fleet::{Cluster, Meter, NodeGroup, SYSTEM_NAMESPACE, Tenant, tenant_namespace, tenant_of_namespace};
 use wheelhouse_kinds::plan::{Operation, Plan};
 use wheelhouse_kinds::reconciler::{Context, Reconciler, Trigger};
@@ -127,9 +128,8 @@ fn levels(view: &View, namespace: &str, is_tenant_suspended: bool) -> Vec<Row> {
             // Neither a replica that waits for a host counts, nor the extra one of a move.
             add(&mut levels, replicas, cluster.spec.replicas.unsigned_abs().min(cluster.spec.members.len() as u64));
             add(&mut levels, level::STORED_GIB, cluster.status.as_ref().and_then(|status| status.stored_bytes).unwrap_or(0) >> 30);
-            for (name, annotation) in [(level::ARCHIVED_GIB, ARCHIVED_GIB_ANNOTATION), (level::AUDIT_GIB, AUDIT_GIB_ANNOTATION)] {
-                add(&mut levels, name, cluster.annotation(annotation).and_then(|gib| gib.parse().ok()).unwrap_or(0));
-            }
+            add(&mut levels, level::ARCHIVED_GIB, ARCHIVED_GIB.get(&cluster.metadata).unwrap_or(0));
+            add(&mut levels, level::AUDIT_GIB, AUDIT_GIB.get(&cluster.metadata).unwrap_or(0));
         }
         Row { id: cluster.cluster_id().to_string(), name: cluster.name().to_owned(), levels, totals: Amounts::new() }
     };

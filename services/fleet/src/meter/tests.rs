@@ -144,7 +144,7 @@ fn levels_are_placed_replicas_running_machines_and_whole_gib() {
     let (mut view, mut shop) = (View::default(), cluster(1, "shop", false));
     shop["spec"]["replicas"] = 5.into();
     shop["status"] = json!({"storedBytes": (3_u64 << 30) - 1});
-    shop["metadata"]["annotations"] = json!({ARCHIVED_GIB_ANNOTATION: "7", AUDIT_GIB_ANNOTATION: "1"});
+    shop["metadata"]["annotations"] = json!({ARCHIVED_GIB.key: "7", AUDIT_GIB.key: "1"});
     put(&mut view, CLUSTERS, &shop);
     let mut group = object("NodeGroup", "shop.workers", &json!({"clusterRef": "shop", "provider": "local"}));
     let machines = [("t3.micro", "Ready"), ("t3.micro", "Draining"), ("t3.large", "Stopped"), ("", "Joining")];
@@ -164,7 +164,7 @@ fn huge_account_fits_keeps_its_sum_and_writes_once_in_five_minutes() {
     for number in 0..count {
         let mut large = cluster(number, &format!("{number:063}"), false);
         large["status"] = json!({"storedBytes": 8_u64 << 30});
-        large["metadata"]["annotations"] = json!({ARCHIVED_GIB_ANNOTATION: "100", AUDIT_GIB_ANNOTATION: "10"});
+        large["metadata"]["annotations"] = json!({ARCHIVED_GIB.key: "100", AUDIT_GIB.key: "10"});
         put(&mut world.view, CLUSTERS, &large);
     }
     world.reconcile();

@@ -15,14 +15,14 @@ use wheelhouse_base::{Clock, ClusterId, Timestamp};
 use wheelhouse_client::informer::{Objects, Resource, keep};
 use wheelhouse_client::{Client, ListOptions, PatchKind};
 use wheelhouse_kinds::fleet::control_plane_replica::Role;
-use wheelhouse_kinds::fleet::{ControlPlaneReplica, GROUP, Host, SYSTEM_NAMESPACE, VERSION};
+use wheelhouse_kinds::fleet::{ControlPlaneReplica, GROUP, Host, SYSTEM_NAMESPACE, VERSION, annotations};
 use wheelhouse_kinds::plan::DeleteOptions;
 use wheelhouse_pki::{KeyKind, SharedKey, Stage};
 
 use super::inspect::Inspector;
 use super::progress::{Obstacles, Progress};
 use super::published::Published;
-use super::{KeyStatus, ORDERED_ANNOTATION, PENDING_LABEL, Phase, Request, Revisions, STATUS_ANNOTATION, Status, operator, rollout};
+use super::{KeyStatus, PENDING_LABEL, Phase, Request, Revisions, STATUS, Status, operator, rollout};
 use crate::cluster::Settings;
 use crate::effects::unwrap_bundle;
 use crate::names::{BUNDLE_KEY, CLUSTER_LABEL, NODE_GROUP_ACCESS_NAMESPACE, bundle_name};
@@ -158,7 +158,7 @@ impl Driver {
     }
 
     async fn order(&self, replicas: &[String], revision: u64) -> anyhow::Result<()> {
-        let patch = json!({"metadata": {"annotations": {ORDERED_ANNOTATION: revision.to_string()}}});
+        let patch = annotations::KEYS_ORDERED.patch(&revision);
         for name in replicas {
             let api = self.system.api(GROUP, VERSION, "controlplanereplicas", SYSTEM_NAMESPACE);
             api.patch::<Value>(name, "", PatchKind::Merge, MANAGER, &patch).await?;
@@ -195,11 +195,8 @@ impl Driver {
 
 /// A merge patch that fails if the Secret has changed. `done` takes the Secret off the driver's list.
 pub(super) fn status_patch(secret: &Value, status: &Status, done: bool) -> Value {
-    json!({"metadata": {
-        "resourceVersion": secret["metadata"]["resourceVersion"],
-        "labels": {PENDING_LABEL: (!done).then_some("true")},
-        "annotations": {STATUS_ANNOTATION: json!(status).to_string()},
-    }})
+    let metadata = json!({"resourceVersion": secret["metadata"]["resourceVersion"], "labels": {PENDING_LABEL: (!done).then_some("true")}});
+    STATUS.set_in(json!({"metadata": metadata}), status)
 }
 
 /// What keeps each key in its phase, once every replica has applied the bundle.

@@ -23,22 +23,20 @@ mod rollout;
 
 use std::collections::BTreeMap;
 
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use wheelhouse_kinds::fleet::{Annotation, annotations};
 pub use wheelhouse_pki::KeyKind;
 
 pub use driver::Driver;
 
 /// On a Secret for which the driver has work.
 const PENDING_LABEL: &str = "fleet.wheelhouse.dev/key-rotation";
-const REQUEST_ANNOTATION: &str = "fleet.wheelhouse.dev/key-request";
-const STATUS_ANNOTATION: &str = "fleet.wheelhouse.dev/key-status";
+const REQUEST: Annotation<Request> = annotations::KEY_REQUEST.of();
+const STATUS: Annotation<Status> = annotations::KEY_STATUS.of();
 
-/// On a ControlPlaneReplica: the bundle revision that its host must apply.
-pub const ORDERED_ANNOTATION: &str = "fleet.wheelhouse.dev/keys-ordered";
-/// On a ControlPlaneReplica: the bundle revision that it has on disk and, unless it is suspended, serves with.
-pub const APPLIED_ANNOTATION: &str = "fleet.wheelhouse.dev/keys-applied";
+pub const ORDERED_ANNOTATION: &str = annotations::KEYS_ORDERED.key;
+pub const APPLIED_ANNOTATION: &str = annotations::KEYS_APPLIED.key;
 
 /// What an operator asks for. A new request replaces one that has not been handled.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -105,19 +103,19 @@ pub enum Phase {
 impl Request {
     /// The merge patch that submits this request to a bundle's Secret or to the [`operator::SECRET`].
     pub fn patch(&self) -> Value {
-        json!({"metadata": {"labels": {PENDING_LABEL: "true"}, "annotations": {REQUEST_ANNOTATION: json!(self).to_string()}}})
+        REQUEST.set_in(json!({"metadata": {"labels": {PENDING_LABEL: "true"}}}), self)
     }
 
     /// The request in a Secret that has not been handled yet.
     pub fn pending(secret: &Value) -> Option<Self> {
-        annotation::<Self>(secret, REQUEST_ANNOTATION).filter(|request| request.id != Status::of(secret).request)
+        REQUEST.get(secret).filter(|request| request.id != Status::of(secret).request)
     }
 }
 
 impl Status {
     /// The status in a Secret.
     pub fn of(secret: &Value) -> Self {
-        annotation(secret, STATUS_ANNOTATION).unwrap_or_default()
+        STATUS.get(secret).unwrap_or_default()
     }
 
     /// Whether nothing happens until the next request.
@@ -136,11 +134,6 @@ pub struct Revisions {
 impl Revisions {
     /// Reads them from a ControlPlaneReplica.
     pub fn of(replica: &Value) -> Self {
-        let revision = |name| annotation(replica, name).unwrap_or_default();
-        Self { ordered: revision(ORDERED_ANNOTATION), applied: revision(APPLIED_ANNOTATION) }
+        Self { ordered: annotations::KEYS_ORDERED.get(replica).unwrap_or(0), applied: annotations::KEYS_APPLIED.get(replica).unwrap_or(0) }
     }
-}
-
-fn annotation<T: DeserializeOwned>(object: &Value, name: &str) -> Option<T> {
-    serde_json::from_str(object["metadata"]["annotations"][name].as_str()?).ok()
 }

@@ -17,11 +17,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use wheelhouse_base::ClusterId;
 use wheelhouse_client::{ListOptions, PatchKind};
-use wheelhouse_kinds::fleet::{AccountSettings, Destinations, GROUP, SYSTEM_NAMESPACE, VERSION, account_settings, destinations};
+use wheelhouse_kinds::fleet::annotations::{OPERATOR_KEY_APPLIED, OPERATOR_KEY_ORDERED};
+use wheelhouse_kinds::fleet::{AccountSettings, Annotation, Destinations, GROUP, SYSTEM_NAMESPACE, VERSION, account_settings, destinations};
 use wheelhouse_pki::{Handover, KeyPair, Stage};
 
 use super::driver::{MANAGER, status_patch};
-use super::{Action, Driver, KeyStatus, Phase, Request, Status, annotation};
+use super::{Action, Driver, KeyStatus, Phase, Request, Status};
 use crate::effects::unwrap_bundle;
 use crate::names::{BUNDLE_KEY, BUNDLE_TYPE, CLUSTER_LABEL};
 
@@ -29,10 +30,8 @@ use crate::names::{BUNDLE_KEY, BUNDLE_TYPE, CLUSTER_LABEL};
 pub const SECRET: &str = "operator-key-rotation";
 const HANDOVER_KEY: &str = "handover";
 
-/// On a Host: the [`Order`].
-const ORDER_ANNOTATION: &str = "fleet.wheelhouse.dev/operator-key-ordered";
-/// On a Host: the [`Order::receipt`] of the order that it has applied.
-pub const APPLIED_ANNOTATION: &str = "fleet.wheelhouse.dev/operator-key-applied";
+const ORDER: Annotation<Order> = OPERATOR_KEY_ORDERED.of();
+pub const APPLIED_ANNOTATION: &str = OPERATOR_KEY_APPLIED.key;
 
 /// Tells a host which two keys it accepts, and with which of them it encrypts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,7 +43,7 @@ pub struct Order {
 impl Order {
     /// The order on a Host.
     pub fn of(host: &Value) -> Option<Self> {
-        annotation(host, ORDER_ANNOTATION)
+        ORDER.get(host)
     }
 
     pub fn receipt(&self) -> String {
@@ -115,15 +114,14 @@ impl Driver {
     /// Puts the order on every Host, or removes it. Returns the hosts that have not confirmed that.
     async fn order_hosts(&self, order: Option<Order>) -> anyhow::Result<Vec<String>> {
         let hosts = self.system.api(GROUP, VERSION, "hosts", "");
-        let receipt = json!(order.as_ref().map(Order::receipt));
+        let receipt = order.as_ref().map(Order::receipt);
         let mut waiting_for = Vec::new();
         for host in hosts.items::<Value>(&ListOptions::default()).await? {
             let name = host["metadata"]["name"].as_str().unwrap_or_default();
             if Order::of(&host) != order {
-                let patch = json!({"metadata": {"annotations": {ORDER_ANNOTATION: order.as_ref().map(|order| json!(order).to_string())}}});
-                hosts.patch::<Value>(name, "", PatchKind::Merge, MANAGER, &patch).await?;
+                hosts.patch::<Value>(name, "", PatchKind::Merge, MANAGER, &ORDER.patch(order.as_ref())).await?;
             }
-            if host["metadata"]["annotations"][APPLIED_ANNOTATION] != receipt {
+            if OPERATOR_KEY_APPLIED.text(&host) != receipt.as_deref() {
                 waiting_for.push(format!("host {name}, which has not loaded the keys"));
             }
         }

@@ -15,13 +15,14 @@ use serde_json::{Value, json};
 use wheelhouse_access::token::{KeyError, MAX_OUTSIDE_LIFE, SigningKey};
 use wheelhouse_base::{Timestamp, fnv};
 use wheelhouse_kinds::fleet::cluster::IssuerKey;
+use wheelhouse_kinds::fleet::{Annotated, Annotation, annotations};
 use wheelhouse_kinds::time::api_time;
 use wheelhouse_pki::ClusterBundle;
 
-use super::{KeyStatus, PENDING_LABEL, annotation};
+use super::{KeyStatus, PENDING_LABEL};
 use crate::names::BUNDLE_KEY;
 
-const ANNOTATION: &str = "fleet.wheelhouse.dev/issuer-keys";
+const ANNOTATION: Annotation<Published> = annotations::ISSUER_KEYS.of();
 
 /// How long a new key is published before it signs. Verifiers cache the key set, and not all fetch it again for an unknown key.
 const LEAD: Duration = Duration::from_secs(3600);
@@ -41,8 +42,8 @@ pub(crate) struct Published {
 
 impl Published {
     /// `None` unless the issuer is public.
-    pub fn of(secret: &Value) -> Option<Self> {
-        annotation(secret, ANNOTATION)
+    pub fn of(secret: &impl Annotated) -> Option<Self> {
+        ANNOTATION.get(secret)
     }
 
     /// Whether the driver has yet to fill the annotation from the Secret's present bundle.
@@ -54,13 +55,12 @@ impl Published {
     pub fn request(secret: &Value) -> Option<Value> {
         let known = Self::of(secret);
         let is_asked = known.is_some() && !secret["metadata"]["labels"][PENDING_LABEL].is_null();
-        let kept = json!(known.unwrap_or_default()).to_string();
-        (!is_asked).then(|| json!({"metadata": {"labels": {PENDING_LABEL: "true"}, "annotations": {ANNOTATION: kept}}}))
+        (!is_asked).then(|| ANNOTATION.set_in(json!({"metadata": {"labels": {PENDING_LABEL: "true"}}}), &known.unwrap_or_default()))
     }
 
     /// The merge patch for an issuer that is no longer public.
     pub fn withdrawal() -> Value {
-        json!({"metadata": {"annotations": {ANNOTATION: null}}})
+        ANNOTATION.patch(None)
     }
 
     /// With the keys of `bundle`.
@@ -77,7 +77,7 @@ impl Published {
     /// Adds the annotation to a merge patch of `secret`, which may also replace the bundle.
     pub fn add_to(mut self, patch: &mut Value, secret: &Value) {
         self.bundle = hash(&patch.get("data").unwrap_or(&secret["data"])[BUNDLE_KEY]);
-        patch["metadata"]["annotations"][ANNOTATION] = json!(self).to_string().into();
+        ANNOTATION.set(patch, &self);
     }
 
     /// When a staged key may begin to sign.

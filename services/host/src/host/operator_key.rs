@@ -6,12 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use serde_json::{Value, json};
+use serde_json::Value;
 use tokio::sync::watch;
 use wheelhouse_client::informer::{Objects, Resource, keep};
 use wheelhouse_client::{ListOptions, PatchKind};
-use wheelhouse_fleet::rotation::operator::{APPLIED_ANNOTATION, Order};
-use wheelhouse_kinds::fleet::{GROUP, VERSION};
+use wheelhouse_fleet::rotation::operator::Order;
+use wheelhouse_kinds::fleet::{GROUP, VERSION, annotations};
 use wheelhouse_pki::{KeyPair, Stage};
 use wheelhouse_runtime::Stop;
 
@@ -52,9 +52,9 @@ async fn apply(host: &Host, object: &Value) -> anyhow::Result<()> {
             }
         }
     }
-    let receipt = json!(order.as_ref().map(Order::receipt));
-    if object["metadata"]["annotations"][APPLIED_ANNOTATION] != receipt {
-        let patch = json!({"metadata": {"annotations": {APPLIED_ANNOTATION: receipt}}});
+    let receipt = order.as_ref().map(Order::receipt);
+    if annotations::OPERATOR_KEY_APPLIED.text(object) != receipt.as_deref() {
+        let patch = annotations::OPERATOR_KEY_APPLIED.patch(receipt.as_deref());
         host.system.api(GROUP, VERSION, "hosts", "").patch::<Value>(host.file.name.as_str(), "", PatchKind::Merge, "wheelhouse-host", &patch).await?;
     }
     Ok(())

@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use futures::{StreamExt, stream};
-use serde_json::{Value, json};
+use serde_json::Value;
 use wheelhouse_client::PatchKind;
-use wheelhouse_fleet::rotation::{APPLIED_ANNOTATION, Revisions};
-use wheelhouse_kinds::fleet::{GROUP, SYSTEM_NAMESPACE, VERSION};
+use wheelhouse_fleet::rotation::Revisions;
+use wheelhouse_kinds::fleet::{GROUP, SYSTEM_NAMESPACE, VERSION, annotations};
 use wheelhouse_pki::ClusterBundle;
 use wheelhouse_replication::GroupId;
 use wheelhouse_store::Store;
@@ -60,7 +60,7 @@ impl Host {
             return Ok(true);
         }
         if ready {
-            let patch = json!({"metadata": {"annotations": {APPLIED_ANNOTATION: stored.revision().to_string()}}});
+            let patch = annotations::KEYS_APPLIED.patch(&stored.revision());
             let replicas = self.system.api(GROUP, VERSION, "controlplanereplicas", SYSTEM_NAMESPACE);
             replicas.patch::<Value>(name, "", PatchKind::Merge, "wheelhouse-host", &patch).await?;
         }

@@ -6,9 +6,7 @@
 
 use serde_json::{Value, json};
 use wheelhouse_client::{Client, ClientError, PatchKind};
-use wheelhouse_kinds::fleet::{GROUP, SYSTEM_NAMESPACE, VERSION};
-
-const DATABASE_ANNOTATION: &str = "fleet.wheelhouse.dev/database";
+use wheelhouse_kinds::fleet::{GROUP, SYSTEM_NAMESPACE, VERSION, annotations};
 
 /// What the system cluster knows about a replica that has no file on this host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,7 +24,7 @@ pub(crate) async fn claim(system: &Client, name: &str, database: &str) -> Result
     if let Some(history) = history(&object, database) {
         return Ok(history);
     }
-    let patch = json!({"metadata": {"resourceVersion": object["metadata"]["resourceVersion"], "annotations": {DATABASE_ANNOTATION: database}}});
+    let patch = annotations::DATABASE.set_in(json!({"metadata": {"resourceVersion": object["metadata"]["resourceVersion"]}}), database);
     api.patch::<Value>(name, "", PatchKind::Merge, "wheelhouse-host", &patch).await?;
     Ok(History::New)
 }
@@ -37,7 +35,7 @@ fn history(replica: &Value, database: &str) -> Option<History> {
     if replica["status"]["conditions"].is_array() {
         return Some(History::Started);
     }
-    let claimant = replica["metadata"]["annotations"][DATABASE_ANNOTATION].as_str()?;
+    let claimant = annotations::DATABASE.text(replica)?;
     Some(if claimant == database { History::New } else { History::Started })
 }
 
@@ -47,14 +45,14 @@ mod tests {
 
     #[test]
     fn host_that_died_between_its_claim_and_its_file_starts_the_replica() {
-        let claimed = json!({"metadata": {"annotations": {DATABASE_ANNOTATION: "a"}}});
+        let claimed = json!({"metadata": {"annotations": {annotations::DATABASE.key: "a"}}});
         assert_eq!([history(&claimed, "a"), history(&claimed, "b")], [Some(History::New), Some(History::Started)]);
         assert_eq!(history(&json!({}), "a"), None);
     }
 
     #[test]
     fn replica_with_a_status_has_started() {
-        for annotations in [json!({}), json!({DATABASE_ANNOTATION: "a"})] {
+        for annotations in [json!({}), json!({annotations::DATABASE.key: "a"})] {
             let reported = json!({"metadata": {"annotations": annotations}, "status": {"conditions": []}});
             assert_eq!(history(&reported, "a"), Some(History::Started));
         }

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 use wheelhouse_client::informer::Objects;
-use wheelhouse_fleet::rebalance::TRANSFER_ANNOTATION;
 use wheelhouse_fleet::rotation::Revisions;
+use wheelhouse_kinds::fleet::annotations::TRANSFER_LEADERSHIP;
 use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
 use wheelhouse_kinds::fleet::control_plane_replica::ReplicaSpec;
 
@@ -47,7 +47,7 @@ fn assignment(object: &Value) -> Assigned {
         deleting: metadata["deletionTimestamp"].is_string(),
         keys: Revisions::of(object),
         expired: ready_is("Unknown") || has_lost_version,
-        transfer: metadata["annotations"][TRANSFER_ANNOTATION].as_str().and_then(|order| serde_json::from_str(order).ok()),
+        transfer: TRANSFER_LEADERSHIP.get(object),
     }
 }
 

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use wheelhouse_base::{ClusterId, Timestamp};
 use wheelhouse_client::{ClientError, PatchKind};
-use wheelhouse_kinds::fleet::Tenant;
+use wheelhouse_kinds::fleet::{Annotation, Tenant, annotations};
 
 use crate::auth::Caller;
 use crate::clusters::WRITE_ATTEMPTS;
@@ -20,7 +20,9 @@ use crate::state::App;
 /// The claim of an interrupted request ends after this long. It exceeds the control plane's request timeout.
 const LIFE: Duration = Duration::from_secs(120);
 
-#[derive(Deserialize, Serialize)]
+const CLAIM: Annotation<Claim> = annotations::UNDELETING.of();
+
+#[derive(Clone, Deserialize, Serialize)]
 struct Claim {
     name: String,
     until: Timestamp,
@@ -33,13 +35,13 @@ pub async fn acquire(app: &App, caller: &Caller, id: &ClusterId, name: &str) -> 
     loop {
         let tenant: Tenant = app.tenants().get(caller.id()).await.map_err(problem)?;
         let now = app.clock.now();
-        let held = tenant.annotation(&annotation(id)).and_then(|claim| serde_json::from_str::<Claim>(claim).ok());
+        let held = CLAIM.with_suffix(id).get(&tenant.metadata);
         if let Some(other) = held.filter(|claim| claim.name != name && now < claim.until) {
             return Err(Problem::conflict(format!("cluster {id} is already being undeleted as {:?}", other.name)));
         }
-        let claim = json!(Claim { name: name.to_owned(), until: now.plus(LIFE) }).to_string();
-        let metadata = json!({"resourceVersion": tenant.metadata.resource_version, "annotations": {annotation(id): claim}});
-        match patch(app, caller, metadata).await {
+        let claim = Claim { name: name.to_owned(), until: now.plus(LIFE) };
+        let if_unchanged = json!({"metadata": {"resourceVersion": tenant.metadata.resource_version}});
+        match patch(app, caller, CLAIM.with_suffix(id).set_in(if_unchanged, &claim)).await {
             Err(error) if error.is_conflict() && attempt < WRITE_ATTEMPTS => attempt += 1,
             result => return result.map_err(problem),
         }
@@ -48,15 +50,11 @@ pub async fn acquire(app: &App, caller: &Caller, id: &ClusterId, name: &str) -> 
 
 /// A claim that cannot be released expires.
 pub async fn release(app: &App, caller: &Caller, id: &ClusterId) {
-    if let Err(error) = patch(app, caller, json!({"annotations": {annotation(id): null}})).await {
+    if let Err(error) = patch(app, caller, CLAIM.with_suffix(id).patch(None)).await {
         tracing::warn!(error = &error as &dyn std::error::Error, cluster = %id, "failed to release the claim of an undelete");
     }
 }
 
-fn annotation(id: &ClusterId) -> String {
-    format!("fleet.wheelhouse.dev/undeleting-{id}")
-}
-
-async fn patch(app: &App, caller: &Caller, metadata: Value) -> Result<(), ClientError> {
-    app.tenants().patch::<Value>(caller.id(), "", PatchKind::Merge, "", &json!({"metadata": metadata})).await.map(drop)
+async fn patch(app: &App, caller: &Caller, patch: Value) -> Result<(), ClientError> {
+    app.tenants().patch::<Value>(caller.id(), "", PatchKind::Merge, "", &patch).await.map(drop)
 }

@@ -9,9 +9,9 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::Value;
 use wheelhouse_base::{ClusterId, Moment, Timestamp};
 use wheelhouse_client::{Api, ListOptions};
-use wheelhouse_kinds::fleet::cluster::backup::{DELETED_LABEL, DeletedCluster, Origin, OriginKind, UNDELETED_ANNOTATION};
+use wheelhouse_kinds::fleet::cluster::backup::{DELETED_LABEL, DeletedCluster, Origin, OriginKind};
 use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
-use wheelhouse_kinds::fleet::{Cluster, Role};
+use wheelhouse_kinds::fleet::{Cluster, Role, annotations};
 pub use wheelhouse_tenant_types::DeletedCluster as PublicDeleted;
 use wheelhouse_tenant_types::{DeletedClusters, UndeleteRequest};
 
@@ -105,7 +105,7 @@ pub async fn bring_back(app: &App, caller: &Caller, id: &str, name: Option<&str>
 pub(crate) fn mark_undeleted(cluster: &mut Value) {
     let origin = cluster.pointer("/spec/origin").and_then(|origin| serde_json::from_value::<Origin>(origin.clone()).ok());
     if let Some(origin) = origin.filter(|origin| origin.kind == OriginKind::Recovery) {
-        cluster["metadata"]["annotations"][UNDELETED_ANNOTATION] = origin.id().into();
+        annotations::UNDELETED.set(cluster, origin.id().as_str());
     }
 }
 

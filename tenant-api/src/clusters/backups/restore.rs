@@ -9,8 +9,8 @@ use axum::http::{HeaderMap, StatusCode};
 use serde_json::json;
 use wheelhouse_base::Moment;
 use wheelhouse_client::PatchKind;
-use wheelhouse_kinds::fleet::cluster::backup::{RESTORE_AUTHOR_ANNOTATION, Restore, RestorePhase};
-use wheelhouse_kinds::fleet::{Cluster, conditions};
+use wheelhouse_kinds::fleet::cluster::backup::{Restore, RestorePhase};
+use wheelhouse_kinds::fleet::{Cluster, annotations, conditions};
 use wheelhouse_tenant_types::RestoreRequest;
 
 use super::{has_archived_condition, past_moment, require_archive, require_not_deleting};
@@ -22,8 +22,6 @@ use crate::problem::Problem;
 use crate::record;
 use crate::state::App;
 
-/// The ids of the cluster's last restores, newest first. A late retry must not undo a restore that came after it.
-const HISTORY_ANNOTATION: &str = "fleet.wheelhouse.dev/restores";
 const HISTORY_LENGTH: usize = 32;
 const ID_LENGTH: usize = 16;
 
@@ -76,13 +74,14 @@ pub async fn start(app: &App, caller: &Caller, mut cluster: Cluster, at: Moment,
         if attempt == 1 {
             require_archive(app, caller, &cluster).await?;
         }
-        let ids: Vec<&str> = std::iter::once(restore.id.as_str()).chain(history(&cluster)).take(HISTORY_LENGTH).collect();
-        let annotations = json!({HISTORY_ANNOTATION: ids.join(","), RESTORE_AUTHOR_ANNOTATION: format!("{}:{}", restore.id, caller.user())});
-        let patch = json!({
-            "metadata": {"resourceVersion": cluster.metadata.resource_version, "annotations": annotations},
+        let ids = std::iter::once(restore.id.as_str()).chain(annotations::RESTORES.items(&cluster.metadata)).take(HISTORY_LENGTH).map(str::to_owned);
+        let mut patch = json!({
+            "metadata": {"resourceVersion": cluster.metadata.resource_version},
             // A merge patch keeps the fields that it omits, so `lost` is spelled out.
             "spec": {"restore": {"id": restore.id, "at": at, "lost": lost}},
         });
+        annotations::RESTORES.set(&mut patch, Vec::from_iter(ids).as_slice());
+        annotations::RESTORE_AUTHOR.set(&mut patch, format!("{}:{}", restore.id, caller.user()).as_str());
         match caller.clusters().patch(&name, "", PatchKind::Merge, "", &patch).await {
             Err(error) if error.is_conflict() && attempt < WRITE_ATTEMPTS => attempt += 1,
             patched => return patched.map_err(|error| Problem::from_client("cluster", &name, &error)),
@@ -91,15 +90,11 @@ pub async fn start(app: &App, caller: &Caller, mut cluster: Cluster, at: Moment,
     }
 }
 
-fn history(cluster: &Cluster) -> impl Iterator<Item = &str> {
-    cluster.annotation(HISTORY_ANNOTATION).into_iter().flat_map(|ids| ids.split(','))
-}
-
 fn is_retry(cluster: &Cluster, restore: &Restore) -> Result<bool, Problem> {
     match &cluster.spec.restore {
         Some(last) if last == restore => Ok(true),
         Some(last) if last.id == restore.id => Err(reused()),
-        _ if history(cluster).any(|id| id == restore.id) => {
+        _ if annotations::RESTORES.items(&cluster.metadata).any(|id| id == restore.id) => {
             Err(Problem::conflict("this request was already carried out, and another restore followed it; use a new Idempotency-Key"))
         }
         _ => Ok(false),
@@ -146,7 +141,7 @@ mod tests {
         let condition = |kind, status, reason| json!({"type": kind, "status": status, "reason": reason, "message": "", "lastTransitionTime": "2026-12-01T00:00:00Z"});
         let ready = condition("Ready", if ready_reason == "Proven" { "True" } else { "False" }, ready_reason);
         let status = json!({"conditions": [ready, condition("Archived", "True", "UpToDate")], "restore": restore});
-        let metadata = json!({"name": "shop", "annotations": {HISTORY_ANNOTATION: "b,a"}});
+        let metadata = json!({"name": "shop", "annotations": {annotations::RESTORES.key: "b,a"}});
         serde_json::from_value(json!({"metadata": metadata, "spec": spec, "status": status})).expect("a cluster")
     }
 

@@ -10,7 +10,7 @@ use axum::http::StatusCode;
 use serde_json::{Value, json};
 use wheelhouse_client::PatchKind;
 use wheelhouse_kinds::fleet::Cluster;
-use wheelhouse_kinds::fleet::cluster::ROTATE_ISSUER_KEY_ANNOTATION;
+use wheelhouse_kinds::fleet::annotations::ROTATE_ISSUER_KEY;
 
 use crate::auth::Caller;
 use crate::clusters::{PublicCluster, find, public};
@@ -54,7 +54,7 @@ pub(crate) fn check_imported(app: &App, issuer: &str) -> Result<(), Problem> {
 /// Where a rotation is, from the moment of its request. Empty if none is under way.
 pub(crate) fn rotation(cluster: &Cluster) -> String {
     let reported = cluster.status.as_ref().map(|status| status.issuer_rotation.as_str()).unwrap_or_default();
-    let is_requested = signing_key(cluster).is_some_and(|kid| cluster.annotation(ROTATE_ISSUER_KEY_ANNOTATION) == Some(kid));
+    let is_requested = signing_key(cluster).is_some_and(|kid| ROTATE_ISSUER_KEY.text(&cluster.metadata) == Some(kid));
     (if reported.is_empty() && is_requested { "a new key is being created" } else { reported }).to_owned()
 }
 
@@ -69,14 +69,14 @@ pub(crate) async fn start_rotation(caller: &Caller, name: &str) -> Result<Cluste
         return Err(Problem::conflict(format!("cluster {name:?} has no public issuer; enable it with `wheelhouse cluster issuer {name} enable`")));
     }
     let kid = signing_key(&cluster).ok_or_else(|| Problem::unavailable("the issuer's key is not published yet; try again"))?;
-    if cluster.annotation(ROTATE_ISSUER_KEY_ANNOTATION) == Some(kid) {
+    if ROTATE_ISSUER_KEY.text(&cluster.metadata) == Some(kid) {
         return Ok(cluster);
     }
     let progress = rotation(&cluster);
     if !progress.is_empty() {
         return Err(Problem::conflict(format!("the last rotation has not ended: {progress}")));
     }
-    let patch = json!({"metadata": {"uid": cluster.uid(), "annotations": {ROTATE_ISSUER_KEY_ANNOTATION: kid}}});
+    let patch = ROTATE_ISSUER_KEY.set_in(json!({"metadata": {"uid": cluster.uid()}}), kid);
     caller.clusters().patch(name, "", PatchKind::Merge, "", &patch).await.map_err(|error| Problem::from_client("cluster", name, &error))
 }
 
@@ -93,7 +93,7 @@ mod tests {
     fn rotation_shows_from_its_request_until_the_fleet_reports_its_end() {
         let shown = |signing: &str, reported: &str| {
             let status = json!({"issuerKeys": [{"kid": signing}], "issuerRotation": reported});
-            rotation(&serde_json::from_value(json!({"metadata": {"annotations": {ROTATE_ISSUER_KEY_ANNOTATION: "old"}}, "status": status})).unwrap())
+            rotation(&serde_json::from_value(json!({"metadata": {"annotations": {ROTATE_ISSUER_KEY.key: "old"}}, "status": status})).unwrap())
         };
         assert_eq!([shown("old", ""), shown("new", "retiring"), shown("new", "")], ["a new key is being created", "retiring", ""]);
     }

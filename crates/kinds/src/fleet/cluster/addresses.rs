@@ -8,13 +8,13 @@ use std::net::IpAddr;
 use wheelhouse_meta::field::{FieldError, Path};
 
 use super::Cluster;
+use crate::fleet::annotations::ALLOWED_ADDRESSES;
 use crate::kind::Verdict;
 
 /// A host compares each new connection with all of them.
 pub const MAX_ALLOWED_ADDRESSES: usize = 64;
 
-/// The copy of the list, separated by commas. Every write of the Cluster sets it again.
-pub const ANNOTATION: &str = "fleet.wheelhouse.dev/allowed-addresses";
+pub const ANNOTATION: &str = ALLOWED_ADDRESSES.key;
 
 /// A parsed list. The default allows all addresses.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -71,7 +71,7 @@ fn network(address: IpAddr, prefix: u8) -> IpAddr {
 impl Cluster {
     /// `spec.allowedAddresses`, also after an older host has dropped the field. Empty if all are allowed.
     pub fn allowed_addresses(&self) -> Vec<String> {
-        let copy = || self.annotation(ANNOTATION).into_iter().flat_map(|list| list.split(',')).take(MAX_ALLOWED_ADDRESSES).map(str::to_owned);
+        let copy = || ALLOWED_ADDRESSES.items(&self.metadata).take(MAX_ALLOWED_ADDRESSES).map(str::to_owned);
         self.spec.allowed_addresses.clone().unwrap_or_else(|| copy().collect())
     }
 
@@ -83,7 +83,7 @@ impl Cluster {
 /// Keeps the stored list if a write omits the field, and updates the copy.
 pub(super) fn keep(new: &mut Cluster, old: Option<&Cluster>) {
     let list = new.spec.allowed_addresses.take().or_else(|| old.map(Cluster::allowed_addresses)).filter(|list| !list.is_empty());
-    new.set_annotation(ANNOTATION, list.as_ref().map(|list| list.join(",")));
+    ALLOWED_ADDRESSES.set(&mut new.metadata, list.as_deref());
     new.spec.allowed_addresses = list;
 }
 

@@ -9,7 +9,7 @@ use wheelhouse_schema::Schema;
 
 use super::settings::ClusterSettings;
 use super::{Cluster, ClusterSpec, FINALIZER};
-use crate::fleet::{Object, schema as shapes};
+use crate::fleet::{Object, annotations, schema as shapes};
 use crate::kind::Verdict;
 
 /// How long a deleted cluster can be undeleted.
@@ -18,13 +18,8 @@ pub const UNDELETE_WINDOW: std::time::Duration = std::time::Duration::from_secs(
 /// Label of the ConfigMaps that describe deleted clusters, in their tenants' namespaces. Its value is the cluster's id.
 pub const DELETED_LABEL: &str = "fleet.wheelhouse.dev/deleted-cluster";
 
-/// Who ordered a restore. On a Cluster it is `ID:USER`, because an older tenant API orders the next
-/// restore without changing it. On a replica it is the user, for as long as the restore runs.
-pub const RESTORE_AUTHOR_ANNOTATION: &str = "fleet.wheelhouse.dev/restore-author";
-
-/// On a Cluster and its replicas: the [`Origin::id`] with which it was undeleted. A later recovery
-/// has another id.
-pub const UNDELETED_ANNOTATION: &str = "fleet.wheelhouse.dev/undeleted";
+pub const RESTORE_AUTHOR_ANNOTATION: &str = annotations::RESTORE_AUTHOR.key;
+pub const UNDELETED_ANNOTATION: &str = annotations::UNDELETED.key;
 
 /// Where a Raft group that does not start empty gets its first state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

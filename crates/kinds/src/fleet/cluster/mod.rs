@@ -30,7 +30,7 @@ use self::upgrade::{Minor, Upgrade, UpgradeStatus};
 use super::conditions::{self, PROGRESSING, READY};
 use super::limits::{Limits, Usage, usage_schema};
 use super::object::{Object, resource};
-use super::{GROUP, SYSTEM_NAMESPACE, VERSION, info, schema as shapes};
+use super::{GROUP, SYSTEM_NAMESPACE, VERSION, annotations, info, schema as shapes};
 use crate::framework::strategy::Strategy;
 use crate::kind::{Column, KindInfo, RequestContext, TypedKind, Verdict};
 use crate::table;
@@ -45,11 +45,8 @@ resource!(Cluster, "Cluster", "clusters", k8s_openapi::NamespaceResourceScope);
 /// Holds a deleted cluster until its replicas and every copy of its keys are destroyed.
 pub const FINALIZER: &str = "fleet.wheelhouse.dev/cluster";
 
-/// `"true"` allows `replicas: 1`, which no quorum protects. For development machines.
-pub const DEVELOPMENT_ANNOTATION: &str = "fleet.wheelhouse.dev/development";
-
-/// The `kid` of the public issuer's key that the tenant wants replaced.
-pub const ROTATE_ISSUER_KEY_ANNOTATION: &str = "fleet.wheelhouse.dev/rotate-issuer-key";
+pub const DEVELOPMENT_ANNOTATION: &str = annotations::DEVELOPMENT.key;
+pub const ROTATE_ISSUER_KEY_ANNOTATION: &str = annotations::ROTATE_ISSUER_KEY.key;
 
 /// Kubernetes versions that can be asked for, oldest first.
 pub const VERSIONS: &[&str] = &["v1.35", "v1.36", "v1.37"];
@@ -69,7 +66,7 @@ pub const DEFAULT_ISSUER: &str = "https://kubernetes.default.svc.cluster.local";
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterSpec {
-    /// 3 or 5; 1 with [`DEVELOPMENT_ANNOTATION`].
+    /// 3 or 5; 1 with [`annotations::DEVELOPMENT`].
     #[serde(default)]
     pub replicas: i64,
     /// One of [`VERSIONS`]. After creation, the fleet sets it to `status.version`.

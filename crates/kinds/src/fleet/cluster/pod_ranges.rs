@@ -8,6 +8,7 @@ use wheelhouse_meta::field::{FieldError, Path};
 
 use super::validate::{Cidr, POD_PREFIX, cidr};
 use super::{Cluster, ClusterSpec};
+use crate::fleet::annotations::ADDITIONAL_POD_CIDRS;
 use crate::kind::Verdict;
 
 /// Every range is an element of several nftables sets on every node.
@@ -20,13 +21,12 @@ pub const DEFAULT_ADDITIONAL_POD_CIDRS: [&str; 2] = ["10.248.0.0/14", "10.112.0.
 /// Each replaces a default that overlaps the Service range. That is at most a /12, so it cannot overlap both.
 const REPLACEMENTS: [&str; 2] = ["10.72.0.0/14", "10.48.0.0/12"];
 
-/// The copy of the list, separated by commas. Every write of the Cluster sets it again.
-pub const ANNOTATION: &str = "fleet.wheelhouse.dev/additional-pod-cidrs";
+pub const ANNOTATION: &str = ADDITIONAL_POD_CIDRS.key;
 
 impl Cluster {
     /// `spec.additionalPodCIDRs`, also after an older host has dropped the field.
     pub fn additional_pod_cidrs(&self) -> Vec<String> {
-        let copy = || self.annotation(ANNOTATION).into_iter().flat_map(|list| list.split(',')).take(MAX_ADDITIONAL_POD_CIDRS).map(str::to_owned);
+        let copy = || ADDITIONAL_POD_CIDRS.items(&self.metadata).take(MAX_ADDITIONAL_POD_CIDRS).map(str::to_owned);
         self.spec.additional_pod_cidrs.clone().unwrap_or_else(|| copy().collect())
     }
 }
@@ -47,8 +47,7 @@ pub(super) fn keep(new: &mut Cluster, old: Option<&Cluster>) {
     if new.spec.additional_pod_cidrs.is_none() {
         new.spec.additional_pod_cidrs = old.map(Cluster::additional_pod_cidrs).filter(|ranges| !ranges.is_empty());
     }
-    let list = new.spec.additional_pod_cidrs.as_deref().unwrap_or_default().join(",");
-    new.set_annotation(ANNOTATION, Some(list).filter(|list| !list.is_empty()));
+    ADDITIONAL_POD_CIDRS.set(&mut new.metadata, new.spec.additional_pod_cidrs.as_deref().filter(|ranges| !ranges.is_empty()));
 }
 
 /// `old` is `None` at creation.

@@ -9,11 +9,11 @@ use wheelhouse_meta::field::{FieldError, Path};
 
 use super::Cluster;
 use crate::admissionregistration::client_config;
+use crate::fleet::annotations::PUBLIC_ISSUER;
 use crate::fleet::tenant_of_namespace;
 use crate::kind::Verdict;
 
-/// The copy of the base URL. Every write of the Cluster sets it again.
-pub const ANNOTATION: &str = "fleet.wheelhouse.dev/public-issuer";
+pub const ANNOTATION: &str = PUBLIC_ISSUER.key;
 
 /// The public half of an RSA key that signs tokens, with the members of a JWK (RFC 7518, 6.3.1).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,7 +27,7 @@ pub struct IssuerKey {
 impl Cluster {
     /// The base URL, also after an older host has dropped the field. `None` while the public issuer is off.
     pub fn public_issuer(&self) -> Option<&str> {
-        self.spec.public_issuer.as_deref().or_else(|| self.annotation(ANNOTATION)).filter(|base| !base.is_empty())
+        self.spec.public_issuer.as_deref().or_else(|| PUBLIC_ISSUER.text(&self.metadata)).filter(|base| !base.is_empty())
     }
 
     /// The `iss` of new tokens while the public issuer is on.
@@ -44,7 +44,7 @@ pub(in crate::fleet) fn url(base: &str, namespace: &str, cluster: &ClusterId) ->
 /// Keeps the stored base if a write omits the field, and updates the copy.
 pub(super) fn keep(new: &mut Cluster, old: Option<&Cluster>) {
     let base = new.spec.public_issuer.take().or_else(|| old?.public_issuer().map(str::to_owned)).filter(|base| !base.is_empty());
-    new.set_annotation(ANNOTATION, base.clone());
+    PUBLIC_ISSUER.set(&mut new.metadata, base.as_deref());
     new.spec.public_issuer = base;
 }
 

@@ -6,7 +6,8 @@ use std::net::Ipv4Addr;
 use wheelhouse_base::phrases::OVERLAP;
 use wheelhouse_meta::field::{FieldError, Path};
 
-use super::{Cluster, DEFAULT_DNS, DEVELOPMENT_ANNOTATION, Network};
+use super::{Cluster, DEFAULT_DNS, Network};
+use crate::fleet::annotations::DEVELOPMENT;
 use crate::fleet::limits::Limits;
 use crate::kind::Verdict;
 
@@ -66,7 +67,7 @@ pub(super) fn update(new: &Cluster, old: &Cluster) -> Verdict {
 fn common(cluster: &Cluster) -> Verdict {
     let mut verdict = Verdict::default();
     let spec = Path::new("spec");
-    let development = cluster.annotation(DEVELOPMENT_ANNOTATION) == Some("true");
+    let development = DEVELOPMENT.get(&cluster.metadata) == Some(true);
     let supported: &[&str] = if development { &["1", "3", "5"] } else { &["3", "5"] };
     if !supported.contains(&cluster.spec.replicas.to_string().as_str()) {
         verdict.errors.push(FieldError::not_supported(&spec.child("replicas"), cluster.spec.replicas, supported));
@@ -257,7 +258,7 @@ mod tests {
         let mut cluster = cluster();
         cluster.spec.replicas = 1;
         assert_eq!(fields(&create(&cluster)), ["spec.replicas"]);
-        cluster.metadata.annotations = Some([(DEVELOPMENT_ANNOTATION.to_owned(), "true".to_owned())].into());
+        cluster.metadata.annotations = Some([(DEVELOPMENT.key.to_owned(), "true".to_owned())].into());
         assert!(create(&cluster).errors.is_empty());
         cluster.spec.replicas = 4;
         assert_eq!(fields(&create(&cluster)), ["spec.replicas"]);

@@ -6,11 +6,11 @@
 
 use wheelhouse_schema::Minor;
 
-use super::{Host, VISIBILITY_ANNOTATION};
+use super::Host;
+use crate::fleet::annotations::{CAPABILITIES, VISIBILITY_INCARNATION};
 use crate::fleet::cluster::settings::{ClusterSettings, table};
 
-/// On a Host: `INCARNATION:NAME,NAME,…`. An older system replica would drop a field of the status.
-pub const ANNOTATION: &str = "fleet.wheelhouse.dev/capabilities";
+pub const ANNOTATION: &str = CAPABILITIES.key;
 
 /// Accepts node groups of `ec2.NAME` and `driver.NAME`.
 pub const NAMED_PROVIDERS: &str = "named-providers";
@@ -23,7 +23,7 @@ pub const LEDGER: &str = "ledger";
 
 const FEATURES: &[&str] = &[IDENTITY, VISIBILITY, LEDGER, NAMED_PROVIDERS];
 
-/// The value of [`ANNOTATION`] for a process of this build.
+/// The value of [`CAPABILITIES`] for a process of this build.
 pub fn of_this_build(incarnation: &str) -> String {
     let mut names: Vec<String> = FEATURES.iter().map(|name| (*name).to_owned()).collect();
     names.extend(Minor::all().map(|minor| minor.name().to_owned()));
@@ -50,7 +50,7 @@ impl Host {
     pub(super) fn has_capability(&self, name: &str) -> bool {
         let Some(status) = &self.status else { return name == Minor::UNRECORDED.name() };
         let is_current = |incarnation: &str| incarnation == status.incarnation;
-        if let Some((incarnation, list)) = self.annotation(ANNOTATION).and_then(|text| text.rsplit_once(':'))
+        if let Some((incarnation, list)) = CAPABILITIES.text(&self.metadata).and_then(|text| text.rsplit_once(':'))
             && is_current(incarnation)
         {
             return list.split(',').any(|listed| listed == name);
@@ -58,7 +58,7 @@ impl Host {
         // Release 0.3.0 has three marks instead of the list, and earlier ones serve only 1.36.
         match (name, &status.minors) {
             (IDENTITY, _) => is_current(&status.identity_incarnation),
-            (VISIBILITY, _) => self.annotation(VISIBILITY_ANNOTATION).is_some_and(is_current),
+            (VISIBILITY, _) => VISIBILITY_INCARNATION.text(&self.metadata).is_some_and(is_current),
             (_, Some(minors)) if is_current(&minors.incarnation) => minors.offered.iter().any(|offered| offered == name),
             _ => name == Minor::UNRECORDED.name(),
         }
@@ -76,7 +76,7 @@ mod tests {
     fn list_counts_until_an_older_build_takes_over_the_host() {
         let settings: ClusterSettings = serde_json::from_value(json!({"deletionProtection": true})).unwrap();
         let known = |status: Value| {
-            let annotations = json!({ANNOTATION: of_this_build("new"), VISIBILITY_ANNOTATION: "0.3.0"});
+            let annotations = json!({ANNOTATION: of_this_build("new"), VISIBILITY_INCARNATION.key: "0.3.0"});
             let hosts: [Host; 1] = [serde_json::from_value(json!({"metadata": {"annotations": annotations}, "status": status})).unwrap()];
             assert!(hosts[0].offers("v1.36") && !all_have(&hosts, "setting/tier"));
             [hosts[0].offers("v1.37"), all_know_identity(&hosts), all_know_visibility(&hosts), all_know_settings(&hosts, &settings)]

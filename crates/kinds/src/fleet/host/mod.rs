@@ -15,7 +15,7 @@ use wheelhouse_schema::{Minor, Schema};
 
 use super::conditions::{self, READY};
 use super::object::{Object, resource};
-use super::{GROUP, VERSION, info, schema as shapes};
+use super::{GROUP, VERSION, annotations, info, schema as shapes};
 use crate::kind::{Column, KindInfo, RequestContext, TypedKind, Verdict};
 use crate::table;
 
@@ -23,11 +23,8 @@ pub type Host = Object<HostSpec, HostStatus>;
 
 resource!(Host, "Host", "hosts", k8s_openapi::ClusterResourceScope);
 
-/// On a host whose replicas must leave it: set by `wheelhouse host evacuate`, with `spec.unschedulable`.
-pub const EVACUATE_ANNOTATION: &str = "fleet.wheelhouse.dev/evacuate";
-
-/// The last `status.incarnation` that knew audit policies and destinations. An older build leaves it behind.
-pub const VISIBILITY_ANNOTATION: &str = "fleet.wheelhouse.dev/visibility-incarnation";
+pub const EVACUATE_ANNOTATION: &str = annotations::EVACUATE.key;
+pub const VISIBILITY_ANNOTATION: &str = annotations::VISIBILITY_INCARNATION.key;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -128,7 +125,7 @@ impl Host {
     }
 
     pub fn evacuates(&self) -> bool {
-        self.annotation(EVACUATE_ANNOTATION).is_some_and(|v| v == "true")
+        annotations::EVACUATE.get(&self.metadata) == Some(true)
     }
 }
 

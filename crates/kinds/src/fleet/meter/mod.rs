@@ -16,7 +16,7 @@ use wheelhouse_schema::Schema;
 use super::api_key::NoStatus;
 use super::object::{Object, resource};
 use super::schema::{atomic_list, int, int_map, object, string, structure};
-use super::{GROUP, SYSTEM_NAMESPACE, VERSION, info};
+use super::{GROUP, SYSTEM_NAMESPACE, VERSION, annotations, info};
 use crate::kind::{Column, KindInfo, RequestContext, TypedKind, Verdict};
 use crate::table;
 
@@ -31,10 +31,8 @@ pub const PLURAL: &str = "meters";
 /// On every Meter, with its month.
 pub const MONTH_LABEL: &str = "fleet.wheelhouse.dev/month";
 
-/// On a Cluster: the size of its audit log in whole GiB. The system cluster's leader measures it, and leaves out a zero.
-pub const AUDIT_GIB_ANNOTATION: &str = "fleet.wheelhouse.dev/audit-gib";
-/// Likewise, the size of its backups.
-pub const ARCHIVED_GIB_ANNOTATION: &str = "fleet.wheelhouse.dev/archived-gib";
+pub const AUDIT_GIB_ANNOTATION: &str = annotations::AUDIT_GIB.key;
+pub const ARCHIVED_GIB_ANNOTATION: &str = annotations::ARCHIVED_GIB.key;
 
 /// Whole months that a Meter is kept after its own.
 pub const KEPT_MONTHS: i32 = 13;

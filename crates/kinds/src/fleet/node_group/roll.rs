@@ -3,11 +3,11 @@
 //! It is not part of the fingerprint, so a build that does not know it replaces nothing.
 
 use super::NodeGroup;
+use crate::fleet::annotations::ROLL;
 
-/// `ORDINAL/TOKEN`: the last machine to replace, and the token ID of the template of that time.
-pub const ANNOTATION: &str = "fleet.wheelhouse.dev/roll";
+pub const ANNOTATION: &str = ROLL.key;
 
-/// The value of [`ANNOTATION`] that starts a roll now.
+/// The value of [`ROLL`] that starts a roll now.
 pub fn request(group: &NodeGroup) -> String {
     let status = group.status.as_ref();
     let token = status.and_then(|status| status.template.as_ref()).map_or("", |template| template.token.as_str());
@@ -15,7 +15,7 @@ pub fn request(group: &NodeGroup) -> String {
 }
 
 fn parts(group: &NodeGroup) -> Option<(&str, &str)> {
-    group.annotation(ANNOTATION)?.split_once('/')
+    ROLL.text(&group.metadata)?.split_once('/')
 }
 
 /// Whether the machine with this ordinal must be replaced.

@@ -2,13 +2,13 @@
 
 use std::time::{Duration, Instant};
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use wheelhouse_base::HostName;
 use wheelhouse_client::{Client, ClientError, ListOptions, PatchKind};
 use wheelhouse_fleet::facts::facts;
-use wheelhouse_fleet::rebalance::{Move, TRANSFER_ANNOTATION, plan_leaders};
+use wheelhouse_fleet::rebalance::{Move, plan_leaders};
 use wheelhouse_kinds::fleet::cluster::upgrade::offered;
-use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica, GROUP, Host, SYSTEM_NAMESPACE, VERSION};
+use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica, GROUP, Host, SYSTEM_NAMESPACE, VERSION, annotations};
 
 use super::rebalance::group;
 use super::refused;
@@ -55,15 +55,14 @@ async fn transfer(client: &Client, cluster: &Cluster, step: &Move) -> Result<boo
     let clusters = client.api(GROUP, VERSION, "clusters", cluster.namespace());
     let name = ControlPlaneReplica::object_name(&cluster.cluster_id(), from);
     let leader: Value = replicas.get(&name).await?;
-    let annotated = |order: Option<String>| json!({"metadata": {"annotations": {TRANSFER_ANNOTATION: order}}});
-    let order = json!([leader["status"]["term"], to]).to_string();
-    replicas.patch::<Value>(&name, "", PatchKind::Merge, "", &annotated(Some(order))).await?;
+    let order = leader["status"]["term"].as_u64().map(|term| (term, to));
+    replicas.patch::<Value>(&name, "", PatchKind::Merge, "", &annotations::TRANSFER_LEADERSHIP.patch(order.as_ref())).await?;
     let (started, mut has_left) = (Instant::now(), false);
     while !has_left && started.elapsed() < TIMEOUT {
         tokio::time::sleep(POLL).await;
         let now: Cluster = clusters.get(cluster.name()).await?;
         has_left = now.is_ready() && now.status.is_some_and(|status| !status.leader.is_empty() && status.leader != step.from.as_str());
     }
-    replicas.patch::<Value>(&name, "", PatchKind::Merge, "", &annotated(None)).await?;
+    replicas.patch::<Value>(&name, "", PatchKind::Merge, "", &annotations::TRANSFER_LEADERSHIP.patch(None)).await?;
     Ok(has_left)
 }

@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use serde_json::json;
 use wheelhouse_base::Timestamp;
-use wheelhouse_tenant_types::consent::{self, Holder, INVENTORY_ANNOTATION, REFRESH_ANNOTATION};
+use wheelhouse_kinds::fleet::annotations::REFRESH_VOLUMES;
+use wheelhouse_tenant_types::consent::{self, Holder, INVENTORY};
 use wheelhouse_tenant_types::group_volumes;
 
 use super::Round;
@@ -117,9 +117,8 @@ impl Round<'_, '_> {
 
         let mut group = self.world.group.clone();
         self.record.store(&mut group);
-        let mut annotations = group.metadata.annotations.unwrap_or_default();
-        annotations.insert(INVENTORY_ANNOTATION.to_owned(), json!(self.inventory).to_string());
-        annotations.remove(REFRESH_ANNOTATION);
-        (Some(&annotations) != self.world.group.metadata.annotations.as_ref()).then_some(annotations)
+        INVENTORY.set(&mut group.metadata, &self.inventory);
+        REFRESH_VOLUMES.set(&mut group.metadata, None);
+        group.metadata.annotations.filter(|annotations| Some(annotations) != self.world.group.metadata.annotations.as_ref())
     }
 }

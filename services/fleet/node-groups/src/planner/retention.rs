@@ -11,10 +11,11 @@
 use std::collections::BTreeMap;
 
 use wheelhouse_base::Timestamp;
+use wheelhouse_kinds::fleet::annotations::DISCARD_INSTANCES;
 use wheelhouse_kinds::fleet::conditions::{self, Reading};
 use wheelhouse_kinds::time::api_time;
 use wheelhouse_tenant_types::consent::Holder;
-use wheelhouse_tenant_types::group_volumes::{self, DISCARDS_ANNOTATION, HOLDS_VOLUMES, MACHINES_RETAINED, RETENTION_DAYS};
+use wheelhouse_tenant_types::group_volumes::{self, HOLDS_VOLUMES, MACHINES_RETAINED, RETENTION_DAYS};
 
 use super::Round;
 use crate::action::Action;
@@ -63,7 +64,7 @@ impl<'w> Round<'w, '_> {
 
     /// Stops the retained machines, and terminates those whose retention is over.
     pub(super) fn keep_retained(&mut self, instances: &'w [Instance]) {
-        let discards = self.world.group.annotation(DISCARDS_ANNOTATION).unwrap_or_default();
+        let discards = DISCARD_INSTANCES.get(&self.world.group.metadata).unwrap_or_default();
         let now = self.now().as_secs();
         let expired_since = std::mem::take(&mut self.memory.expired_since);
         for instance in instances {
@@ -74,7 +75,7 @@ impl<'w> Round<'w, '_> {
             // The deadline may be from a stale list, or the user has scaled up to get the machine back.
             let is_wanted = self.serving_count() < self.wanted() && self.world.cluster.holds_volumes(&instance.node) != Some(false);
             let is_expired = !is_wanted && since.is_some_and(|since| now - since >= EXPIRY_DELAY.as_secs().cast_signed());
-            let is_over = is_expired || discards.split(',').any(|discard| discard == retention);
+            let is_over = is_expired || discards.contains(&retention);
             if is_over && let Verdict::Terminate(instance) = gate::check(&instance.id, &self.facts(instance, Consent::Erasure)) {
                 self.actions.push(Action::Terminate { instance, why: "its retention is over".to_owned() });
                 continue;
@@ -137,12 +138,12 @@ impl<'w> Round<'w, '_> {
         for (instance, retention) in &self.retained {
             entries.insert(instance.id.as_str(), (retention.as_str(), group_volumes::entry(retention, cluster.claims(&instance.node))));
         }
-        let discards = self.world.group.annotation(DISCARDS_ANNOTATION).unwrap_or_default();
+        let discards = DISCARD_INSTANCES.get(&self.world.group.metadata).unwrap_or_default();
         let old = group_volumes::retentions(&self.old.conditions).zip(group_volumes::entries(&self.old.conditions, MACHINES_RETAINED));
         for ((id, retention), entry) in old {
             let stays = match self.world.instances.unwrap_or_default().iter().find(|instance| instance.id == id) {
                 Some(instance) => cluster.holds_volumes(&instance.node).is_none() && (instance.is_active() || entries.contains_key(id)),
-                None => discards.split(',').all(|discard| discard != retention),
+                None => discards.iter().all(|discard| discard != retention),
             };
             if stays {
                 entries.insert(id, (retention, entry.to_owned()));

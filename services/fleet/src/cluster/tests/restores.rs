@@ -2,6 +2,7 @@
 
 use k8s_openapi::api::core::v1::ConfigMap;
 use wheelhouse_base::Moment;
+use wheelhouse_kinds::fleet::annotations::CLUSTER;
 use wheelhouse_kinds::fleet::cluster::backup::{DeletedCluster, Origin, RESTORE_AUTHOR_ANNOTATION, RestorePhase};
 use wheelhouse_kinds::fleet::conditions::ARCHIVED;
 
@@ -145,7 +146,7 @@ fn origin_cannot_reach_another_tenants_cluster_or_one_that_runs() {
     for (origin, owner) in [(clone, "tenant-other/demo"), (recovery.clone(), "tenant-other/demo"), (recovery, "tenant-t/other")] {
         let mut world = archived();
         let mut intruder = (*world.cluster()).clone();
-        let patch = json!({"metadata": {"annotations": {custody::OWNER_ANNOTATION: owner}}});
+        let patch = json!({"metadata": {"annotations": {CLUSTER.key: owner}}});
         world.patch(SECRETS, Key::new(SYSTEM_NAMESPACE, bundle_name(&id)), "", patch);
         let before = world.roster();
         intruder.spec.origin = Some(origin);
