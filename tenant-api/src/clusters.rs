@@ -17,11 +17,11 @@ use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use serde_json::{Value, json};
 use wheelhouse_client::{ClientError, ListOptions, PatchKind};
-use wheelhouse_kinds::fleet::cluster::settings;
+use wheelhouse_kinds::fleet::cluster::settings::{self, table::DELETION_PROTECTION};
 use wheelhouse_kinds::fleet::{self, Cluster, Role};
 use wheelhouse_kinds::plan::DeleteOptions;
 pub use wheelhouse_tenant_types::{Cluster as PublicCluster, ClusterState, Restore as PublicRestore};
-use wheelhouse_tenant_types::{ClusterAccessRequest, ClusterPatch, ClusterRequest, Network, parse};
+use wheelhouse_tenant_types::{ClusterAccessRequest, ClusterPatch, ClusterRequest, Network, NewClusterRequest, SettingValues, parse};
 
 use self::backups::{clone, restore};
 use crate::auth::Caller;
@@ -50,7 +50,7 @@ pub struct Create {
 /// Further settings of a new cluster. `None` is the default, or what a clone's source has.
 #[derive(Default)]
 pub(crate) struct Extras {
-    pub protected: bool,
+    pub settings: SettingValues,
     pub public_issuer: Option<bool>,
     pub allowed_addresses: Option<Vec<String>>,
 }
@@ -68,7 +68,8 @@ pub async fn make(app: &App, caller: &Caller, request: Create, idempotency: &Ide
 
 pub(crate) async fn make_empty(app: &App, caller: &Caller, request: Create, extras: Extras, idempotency: &Idempotency) -> Result<Cluster, Problem> {
     versions::require_for_new_cluster(app, request.version.as_deref()).await?;
-    let mut spec = if extras.protected { json!({"deletionProtection": true}) } else { json!({}) };
+    record::about_cluster(&request.name);
+    let mut spec = cluster_settings::checked(app, caller, &request.name, &extras.settings).await?;
     issuer::add_to_new(app, &mut spec, extras.public_issuer).await?;
     if let Some(list) = extras.allowed_addresses.filter(|list| !list.is_empty()) {
         allowed_addresses::check_first(app, &list).await?;
@@ -96,23 +97,36 @@ pub(crate) async fn submit(caller: &Caller, name: &str, spec: Value, idempotency
     wheelhouse_meta::patch::merge_value(&mut object, settings::merge_patch(&spec));
     crate::clusters::backups::deleted::mark_undeleted(&mut object);
     idempotency.check_reuse(&caller.clusters(), "cluster", "").await?;
-    let made = idempotency.create(&caller.clusters(), name, &mut object).await;
+    // A retry changes nothing, so it records no settings.
+    if let Some(made) = idempotency.made(&caller.clusters(), "cluster", name).await? {
+        return Ok(made);
+    }
+    let made = idempotency.create(&caller.clusters(), name, &mut object).await.inspect(cluster_settings::record_new);
     made.map_err(|error| quota(caller, &error).unwrap_or_else(|| Problem::from_client("cluster", name, &error)))
 }
 
-pub async fn create(
-    State(app): State<App>,
-    caller: Caller,
-    headers: HeaderMap,
-    sent: Sent<ClusterAccessRequest>,
-) -> Result<(StatusCode, Json<PublicCluster>), Problem> {
+type Accepted = Result<(StatusCode, Json<PublicCluster>), Problem>;
+
+pub async fn create(app: State<App>, caller: Caller, headers: HeaderMap, sent: Sent<ClusterAccessRequest>) -> Accepted {
+    create_with_settings(app, caller, headers, sent.cast()).await
+}
+
+/// `POST /v1/clusters`
+pub(crate) async fn create_with_settings(State(app): State<App>, caller: Caller, headers: HeaderMap, sent: Sent<NewClusterRequest>) -> Accepted {
+    let fields = body::<Value>(&sent.bytes)?;
     // Checked first, because serde's error would not name the field.
-    let network = body::<Value>(&sent.bytes)?.get("network").filter(|network| !network.is_null()).cloned();
+    let network = fields.get("network").filter(|network| !network.is_null()).cloned();
     network.iter().try_for_each(|network| check_types("network", network, &field("ClusterRequest", "network")))?;
-    let ClusterAccessRequest { cluster, public_issuer, allowed_addresses } = sent.read()?;
+    let NewClusterRequest { access: ClusterAccessRequest { cluster, public_issuer, allowed_addresses }, settings, .. } = sent.read()?;
     let ClusterRequest { name, replicas, version, network: _, additional_pod_cidrs, from, deletion_protection } = cluster;
     let request = Create { name, replicas, version, network, additional_pod_cidrs };
-    let extras = Extras { protected: deletion_protection.unwrap_or_default(), public_issuer, allowed_addresses };
+    let mut settings = settings.unwrap_or_default();
+    settings.values.retain(|_, value| !value.is_null());
+    if let Some(name) = settings.values.keys().find(|name| !fields[*name].is_null()) {
+        return Err(Problem::invalid(name, "is given twice; remove it from `settings`"));
+    }
+    settings.values.extend(deletion_protection.map(|is_on| (DELETION_PROTECTION.setting.name.to_owned(), is_on.into())));
+    let extras = Extras { settings, public_issuer, allowed_addresses };
     let idempotency = Idempotency::of_request(&headers, &sent.bytes)?;
     let cluster = match from {
         Some(from) => clone::make(&app, &caller, request, &from, extras, &idempotency).await?,
@@ -199,7 +213,7 @@ pub(crate) async fn patch_spec(caller: &Caller, name: &str, spec: Value) -> Resu
     if let Ok(cluster) = &patched {
         let after = cluster.fields();
         for field in spec.as_object().into_iter().flat_map(|fields| fields.keys()).filter(|field| before[*field] != after[*field]) {
-            record::difference(field, &before[field], &after[field]);
+            record::difference(field, &settings::shown(field, &before[field]), &settings::shown(field, &after[field]));
             if ["allowedAddresses", "publicIssuer"].contains(&field.as_str()) {
                 record::access_changed();
             }

@@ -96,6 +96,11 @@ impl Api {
         self.create(CLUSTERS, request).await
     }
 
+    /// [`Api::create_cluster`] with all that a new cluster can have.
+    pub async fn create_cluster_with_settings(&self, request: &wheelhouse_tenant_types::NewClusterRequest) -> One<Cluster> {
+        self.create(CLUSTERS, request).await
+    }
+
     pub async fn clusters(&self) -> All<Cluster> {
         self.read_all(CLUSTERS).await
     }

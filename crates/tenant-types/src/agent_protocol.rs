@@ -12,7 +12,7 @@ use std::io::{self, Read};
 use aws_lc_rs::digest::{Context, SHA256};
 use k8s_openapi::api::core::v1::{ConfigMap, Node};
 use serde::{Deserialize, Serialize};
-use wheelhouse_kinds::fleet::cluster::settings::{ClusterSettings, table};
+use wheelhouse_kinds::fleet::cluster::settings::{ClusterSettings, Record, Typed, table};
 
 use crate::{AgentBuild, AgentState, AgentUpgrade, Agents, NodeAgent, UpgradePhase};
 
@@ -44,8 +44,10 @@ pub struct Order {
 }
 
 impl Order {
+    pub const SETTING: Typed<Record<Self>> = Typed::new(table::AGENT_UPGRADE);
+
     pub fn of(settings: &ClusterSettings) -> Option<Self> {
-        serde_json::from_str(settings.get(&table::AGENT_UPGRADE).as_str()?).ok()
+        settings.read(&Self::SETTING).0
     }
 
     /// The stored progress, unless that is another order's.

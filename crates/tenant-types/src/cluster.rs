@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::{Condition, LimitUsage, Point, RestorePhase, Upgrade, VersionState, foreign, parse};
+use crate::{Condition, LimitUsage, Point, RestorePhase, SettingValues, Upgrade, VersionState, foreign, parse};
 
 /// A cluster to create.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -38,7 +38,7 @@ pub struct ClusterRequest {
 
 /// A cluster to create.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase", from = "FlatClusterRequest")]
+#[serde(deny_unknown_fields, rename_all = "camelCase", try_from = "FlatClusterRequest")]
 #[schema(as = ClusterRequest)]
 pub struct ClusterAccessRequest {
     #[serde(flatten)]
@@ -53,7 +53,28 @@ pub struct ClusterAccessRequest {
     pub allowed_addresses: Option<Vec<String>>,
 }
 
-/// How a `ClusterAccessRequest` is read. With `flatten`, the error for an unknown field would not list the valid ones.
+/// A cluster to create.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, from = "FlatClusterRequest")]
+#[schema(as = ClusterRequest)]
+#[non_exhaustive]
+pub struct NewClusterRequest {
+    #[serde(flatten)]
+    #[schema(inline)]
+    pub access: ClusterAccessRequest,
+    /// Settings by name, which are stored together with the cluster. A clone inherits some of those that are omitted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub settings: Option<SettingValues>,
+}
+
+impl NewClusterRequest {
+    /// Omits empty settings, because an older service refuses the field.
+    pub fn new(access: ClusterAccessRequest, settings: SettingValues) -> Self {
+        Self { access, settings: (!settings.values.is_empty()).then_some(settings) }
+    }
+}
+
+/// How the two requests above are read. With `flatten`, the error for an unknown field would not list the valid ones.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "camelCase", expecting = "struct ClusterRequest")]
 struct FlatClusterRequest {
@@ -67,13 +88,23 @@ struct FlatClusterRequest {
     deletion_protection: Option<bool>,
     public_issuer: Option<bool>,
     allowed_addresses: Option<Vec<String>>,
+    settings: Option<SettingValues>,
 }
 
-impl From<FlatClusterRequest> for ClusterAccessRequest {
+impl From<FlatClusterRequest> for NewClusterRequest {
     fn from(flat: FlatClusterRequest) -> Self {
         let FlatClusterRequest { name, replicas, version, network, additional_pod_cidrs, from, deletion_protection, .. } = flat;
         let cluster = ClusterRequest { name, replicas, version, network, additional_pod_cidrs, from, deletion_protection };
-        Self { cluster, public_issuer: flat.public_issuer, allowed_addresses: flat.allowed_addresses }
+        let access = ClusterAccessRequest { cluster, public_issuer: flat.public_issuer, allowed_addresses: flat.allowed_addresses };
+        Self { access, settings: flat.settings }
+    }
+}
+
+impl TryFrom<FlatClusterRequest> for ClusterAccessRequest {
+    type Error = &'static str;
+
+    fn try_from(flat: FlatClusterRequest) -> Result<Self, Self::Error> {
+        if flat.settings.is_some() { Err("unknown field `settings`") } else { Ok(NewClusterRequest::from(flat).access) }
     }
 }
 

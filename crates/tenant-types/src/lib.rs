@@ -57,8 +57,8 @@ pub use backup::{
     RestoreObjectsRequest, RestoreRequest, RestoredObject, RestoredObjects, UndeleteRequest, UndoRequest,
 };
 pub use cluster::{
-    CloneSource, Cluster, ClusterAccessRequest, ClusterPatch, ClusterRequest, ClusterState, Network, NetworkRequest, Restore, Usage, UsageSample,
-    Version, Versions,
+    CloneSource, Cluster, ClusterAccessRequest, ClusterPatch, ClusterRequest, ClusterState, Network, NetworkRequest, NewClusterRequest, Restore,
+    Usage, UsageSample, Version, Versions,
 };
 pub use credential::{ClusterToken, Connection, Credential, CredentialRequest, NewKubeconfig, NewNodeToken, NodeTokenRequest};
 pub use destination::{
@@ -122,10 +122,36 @@ mod tests {
     }
 
     #[test]
+    fn settings_of_a_new_cluster_are_sent_only_if_there_are_some_and_are_never_dropped() {
+        let sent = json!({"name": "a", "publicIssuer": true, "settings": {"deletionProtection": true}});
+        let request: NewClusterRequest = from_value(sent.clone()).unwrap();
+        assert_eq!(json!(request), sent);
+        assert_eq!(json!(NewClusterRequest::new(request.access, SettingValues::default())), json!({"name": "a", "publicIssuer": true}));
+        assert!(from_value::<ClusterAccessRequest>(sent).is_err());
+    }
+
+    #[test]
+    fn order_to_upgrade_agents_is_stored_as_release_0_4_0_stores_it() {
+        use wheelhouse_kinds::fleet::cluster::settings::{ClusterSettings, Record, merge_patch, shown};
+
+        use crate::agent_protocol::Order;
+
+        let order = Order { id: "a".into(), builds: Vec::new(), trial_seconds: 60, expires: 7 };
+        let fields = Order::SETTING.set_to(&Record(Some(order.clone())));
+        assert_eq!(shown("agentUpgrade", &fields["agentUpgrade"]), json!(order));
+        // Release 0.4.0 writes and reads a JSON string that contains the order.
+        let old = json!({"metadata": {"annotations": {"settings.fleet.wheelhouse.dev/agentUpgrade": json!(json!(order).to_string()).to_string()}}});
+        assert_eq!(merge_patch(&fields)["metadata"], old["metadata"]);
+        let settings = ClusterSettings::annotated_in(&old);
+        assert_eq!(json!(settings), json!({"agentUpgrade": json!(order).to_string()}), "as a host's file has it");
+        assert_eq!([&settings, &ClusterSettings::default()].map(Order::of), [Some(order), None]);
+    }
+
+    #[test]
     fn wrapped_requests_list_their_fields_for_an_unknown_one() {
-        let cluster = from_value::<ClusterAccessRequest>(json!({"name": "a", "x": 5})).unwrap_err().to_string();
+        let cluster = from_value::<NewClusterRequest>(json!({"name": "a", "x": 5})).unwrap_err().to_string();
         let plain = from_value::<ClusterRequest>(json!({"name": "a", "x": 5})).unwrap_err().to_string();
-        assert_eq!(cluster, format!("{plain}, `publicIssuer`, `allowedAddresses`"));
+        assert_eq!(cluster, format!("{plain}, `publicIssuer`, `allowedAddresses`, `settings`"));
         let key = from_value::<RoleKeyRequest>(json!({"x": 5})).unwrap_err().to_string();
         assert_eq!(key, "unknown field `x`, expected one of `description`, `scope`, `role`, `clusters`, `ttlSeconds`");
     }

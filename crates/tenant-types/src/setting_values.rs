@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use utoipa::openapi::schema::SchemaType;
 use utoipa::openapi::{ArrayBuilder, ObjectBuilder, RefOr, Schema, Type};
 use wheelhouse_kinds::fleet::cluster::settings::{Setting, Shape};
 
@@ -23,7 +24,7 @@ impl<Name: Into<String>> FromIterator<(Name, Value)> for SettingValues {
 
 impl utoipa::PartialSchema for SettingValues {
     fn schema() -> RefOr<Schema> {
-        let object = ObjectBuilder::new().description(Some("A cluster's settings. A request changes only those that it names."));
+        let object = ObjectBuilder::new().description(Some("A cluster's settings. A request changes only those that it names, and null resets one."));
         Schema::Object(Setting::all_public().fold(object, |object, setting| object.property(setting.name, schema_of(setting))).build()).into()
     }
 }
@@ -31,11 +32,18 @@ impl utoipa::PartialSchema for SettingValues {
 impl utoipa::ToSchema for SettingValues {}
 
 fn schema_of(setting: &Setting) -> Schema {
-    let description = Some(setting.description);
-    let scalar = ObjectBuilder::new().schema_type(if setting.shape == Shape::Switch { Type::Boolean } else { Type::String });
+    let default = if setting.default.is_empty() { String::new() } else { format!(" Defaults to `{}`.", setting.default) };
+    let description = Some(format!("{}{default}", setting.description));
+    let or_null = |name| SchemaType::from_iter([name, Type::Null]);
+    let scalar = match setting.shape {
+        Shape::Switch => Type::Boolean,
+        Shape::Number => Type::Integer,
+        _ => Type::String,
+    };
     if setting.shape == Shape::List {
-        Schema::Array(ArrayBuilder::new().items(scalar).description(description).build())
+        let list = ArrayBuilder::new().schema_type(or_null(Type::Array)).items(ObjectBuilder::new().schema_type(scalar));
+        Schema::Array(list.description(description).build())
     } else {
-        Schema::Object(scalar.description(description).build())
+        Schema::Object(ObjectBuilder::new().schema_type(or_null(scalar)).description(description).build())
     }
 }

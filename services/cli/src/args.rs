@@ -236,6 +236,9 @@ pub enum Cluster {
         /// Refuse to delete the cluster until `cluster unprotect`.
         #[arg(long)]
         deletion_protection: bool,
+        /// Give the cluster a setting, as `cluster settings` does later. Repeat the flag for several.
+        #[arg(long, value_name = "NAME=VALUE", value_parser = crate::commands::cluster_settings::change)]
+        set: Vec<(String, serde_json::Value)>,
         #[command(flatten)]
         wait: Wait,
     },

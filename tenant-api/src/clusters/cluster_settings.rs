@@ -35,14 +35,25 @@ pub async fn change(app: &App, caller: &Caller, cluster: &str, changes: SettingV
     if changes.values.is_empty() {
         return find(caller, cluster).await;
     }
+    patch_spec(caller, cluster, checked(app, caller, cluster, &changes).await?).await
+}
+
+/// Checks the role, the value and the hosts' support of each setting, for an existing cluster or a new one. Returns the fields to store.
+pub async fn checked(app: &App, caller: &Caller, cluster: &str, changes: &SettingValues) -> Result<Value, Problem> {
+    let mut fields = json!({});
     for (name, value) in &changes.values {
         let setting = Setting::public(name).map_err(|rule| Problem::invalid(name, rule))?;
         caller.require(setting.role.unwrap_or(Role::Owner), cluster)?;
-        setting.check(value).map_err(|rule| Problem::invalid(name, rule))?;
+        fields[name] = if value.is_null() { setting.default_value() } else { setting.accept(value).map_err(|rule| Problem::invalid(name, rule))? };
     }
-    let fields = json!(changes);
-    require_support(app, &fields).await?;
-    patch_spec(caller, cluster, fields).await
+    require_support(app, &fields).await.map(|()| fields)
+}
+
+/// Notes the settings of a new cluster in the audit log, as if they had been set afterwards.
+pub fn record_new(cluster: &Cluster) {
+    for (name, value) in json!(cluster.settings()).as_object().into_iter().flatten() {
+        crate::record::difference(name, &Value::Null, &settings::shown(name, value));
+    }
 }
 
 /// Fails with 409 if a host would ignore a setting outside the spec. A reset always passes.

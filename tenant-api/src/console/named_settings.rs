@@ -14,33 +14,56 @@ use super::cluster::shell;
 use super::cluster_list::Done;
 use super::form::{Submitted, token};
 use super::layout::{Account, cluster_head, page_with};
-use super::parts::{Field, choice, done, field, hidden, trouble};
+use super::parts::{Field, choice, done, error_of, field, hidden, trouble};
 use super::session::Session;
 use crate::clusters::{cluster_settings, find, public};
 use crate::problem::Problem;
 use crate::state::App;
 
 /// What the user has typed, by the setting's name.
-type Typed = BTreeMap<String, String>;
+pub(super) type Typed = BTreeMap<String, String>;
+
+/// With `may_omit`, an empty value means that the setting is not given.
+fn input(setting: &Setting, value: &str, hint: &str, may_omit: bool, problem: Option<&Problem>) -> Markup {
+    let name = setting.name;
+    if setting.shape == Shape::Switch {
+        return choice(name, name, &[("", "Not set"), ("false", "Off"), ("true", "On")][usize::from(!may_omit)..], value, problem);
+    }
+    field(&Field { name, label: name, value, hint, placeholder: Some(setting.example), ..Field::default() }, problem)
+}
 
 fn card(token: &str, cluster: &str, setting: &Setting, value: &str, problem: Option<&Problem>) -> Markup {
     let name = setting.name;
     let hint = if setting.shape == Shape::List { "Separate the entries with commas." } else { "" };
-    let input = Field { name, label: name, value, hint, placeholder: Some(setting.example), ..Field::default() };
     html! {
         section.card.form aria-label=(name) {
             p { (setting.description) }
             form method="post" action={ "/clusters/" (cluster) "/named-settings" } {
                 (hidden(token))
-                @if setting.shape == Shape::Switch {
-                    (choice(name, name, &[("false", "Off"), ("true", "On")], value, problem))
-                } @else {
-                    (field(&input, problem))
+                (input(setting, value, hint, false, problem))
+                div.buttons {
+                    button type="submit" { "Save " (name) }
+                    @if !setting.is_permanent { button type="submit" name="reset" value=(name) { "Reset " (name) } }
                 }
-                button type="submit" { "Save " (name) }
             }
         }
     }
+}
+
+/// The settings' part of a form that creates a cluster. [`given`] reads it.
+pub(super) fn for_new_cluster(typed: &Typed, problem: Option<&Problem>) -> Markup {
+    html! {
+        details.more open[Setting::all_public().any(|setting| error_of(problem, setting.name).is_some())] {
+            summary { "Settings" }
+            @for setting in Setting::all_public() {
+                (input(setting, typed.get(setting.name).map_or("", String::as_str), setting.description, true, problem))
+            }
+        }
+    }
+}
+
+pub(super) fn given(typed: &Typed) -> Result<SettingValues, Problem> {
+    changes(&typed.clone().into_iter().filter(|(_, text)| !text.trim().is_empty()).collect())
 }
 
 fn shown(app: &App, session: &Session, cluster: &Cluster, typed: &Typed, code: Option<&str>, problem: Option<&Problem>) -> Response {
@@ -61,6 +84,9 @@ fn shown(app: &App, session: &Session, cluster: &Cluster, typed: &Typed, code: O
 }
 
 fn changes(typed: &Typed) -> Result<SettingValues, Problem> {
+    if let Some(name) = typed.get("reset") {
+        return Ok(SettingValues::from_iter([(name, serde_json::Value::Null)]));
+    }
     let parsed = Setting::all_public().filter_map(|setting| Some((setting.name, setting.parse(typed.get(setting.name)?))));
     parsed.map(|(name, value)| value.map(|value| (name, value)).map_err(|rule| Problem::invalid(name, rule))).collect()
 }

@@ -11,6 +11,7 @@ use wheelhouse_tenant_types::{Version, VersionState};
 
 use super::form::{Submitted, token};
 use super::layout::{Account, Shell, page_with};
+use super::named_settings::{self, Typed};
 use super::parts::{Field, choice, error_of, field, hidden, replicas, trouble};
 use super::session::Session;
 use crate::clusters::backups::deleted::addresses_of_namesake;
@@ -34,6 +35,8 @@ pub struct NewCluster {
     dns: String,
     #[serde(default, rename = "allowedAddresses")]
     addresses: String,
+    #[serde(flatten)]
+    settings: Typed,
 }
 
 const FIELDS: [&str; 7] = ["name", "replicas", "version", "allowedAddresses", "network.podCIDR", "network.serviceCIDR", "network.dns"];
@@ -73,6 +76,7 @@ fn view(token: &str, offered: &[Version], fields: &NewCluster, problem: Option<&
                 (field(&network("network.serviceCIDR", "Service CIDR", &fields.service_cidr, DEFAULT_SERVICE_CIDR), problem))
                 (field(&network("network.dns", "Cluster DNS IP", &fields.dns, DEFAULT_DNS), problem))
             }
+            (named_settings::for_new_cluster(&fields.settings, problem))
             div.buttons { button.primary type="submit" { "Create cluster" } a.button href="/clusters" { "Cancel" } }
         }
     }
@@ -112,8 +116,11 @@ pub async fn submit(State(app): State<App>, form: Submitted<Session, NewCluster>
     if list.is_empty() {
         list = addresses_of_namesake(&session.caller, fields.name.trim()).await?;
     }
-    let extras = clusters::Extras { allowed_addresses: Some(list), ..clusters::Extras::default() };
-    match clusters::make_empty(&app, &session.caller, fields.request(), extras, &once.idempotency()).await {
+    let made = async {
+        let extras = clusters::Extras { settings: named_settings::given(&fields.settings)?, allowed_addresses: Some(list), public_issuer: None };
+        clusters::make_empty(&app, &session.caller, fields.request(), extras, &once.idempotency()).await
+    };
+    match made.await {
         Ok(cluster) => Ok(Redirect::to(&format!("/clusters/{}", cluster.name())).into_response()),
         Err(problem) => shown(problem.status, &app, &session, &fields, Some(&problem)).await,
     }

@@ -1,12 +1,13 @@
 //! What a tenant may write. An object has the tenant's part and the service's part, and no request changes the latter.
 
 use serde_json::{Value, json};
+use wheelhouse_kinds::fleet::cluster::settings::Setting;
 use wheelhouse_kinds::fleet::cluster::{addresses, pod_ranges};
 use wheelhouse_meta::patch::merge_value;
 
 use super::NAMESPACE;
 use super::status::Failure;
-use super::view::{Kind, is_reserved, restore_last_applied, select};
+use super::view::{Kind, is_reserved, public, restore_last_applied, select};
 use crate::nodes::node_group_scaling::check_annotation;
 use crate::schemas::types::check_types;
 
@@ -52,6 +53,14 @@ pub fn admit(kind: Kind, sent: &Value, current: &Value) -> Result<Value, Failure
             admitted["metadata"][field] = kept.clone();
         }
     }
+    // An annotation has its own field manager, so server-side apply treats these like the other fields of the spec.
+    for setting in Setting::all_annotated().filter(|_| kind == Kind::Cluster) {
+        if let Some(value) = admitted["spec"].as_object_mut().and_then(|spec| spec.remove(setting.name)).filter(|value| !value.is_null()) {
+            // Flux recreates an object after a 422.
+            setting.check(&value).map_err(|rule| Failure::new(403, format!("spec.{} {rule}", setting.name)))?;
+            admitted["metadata"]["annotations"][setting.annotation()] = value.to_string().into();
+        }
+    }
     restore_last_applied(&mut admitted, current);
     check_size(&admitted, current)?;
     Ok(admitted)
@@ -61,13 +70,21 @@ pub fn admit(kind: Kind, sent: &Value, current: &Value) -> Result<Value, Failure
 pub fn replacement(kind: Kind, sent: &Value, current: &Value) -> Result<Value, Failure> {
     let mut object = admit(kind, sent, current)?;
     merge_value(&mut object, service_part(kind, current));
+    // A client that only writes back a default that it has read must not become its field manager.
+    for setting in Setting::all_annotated().filter(|setting| sent["spec"][setting.name] == setting.default_value()) {
+        if current["metadata"]["annotations"][setting.annotation()].is_null() {
+            merge_value(&mut object, json!({"metadata": {"annotations": {setting.annotation(): null}}}));
+        }
+    }
     Ok(object)
 }
 
-/// A replacement that omits `deletionProtection` keeps it, so that an older manifest does not remove the protection unnoticed.
-pub fn keep_protection(sent: &mut Value, current: &Value) {
-    if current["spec"]["deletionProtection"] == true && sent["spec"]["deletionProtection"].is_null() {
-        merge_value(sent, json!({"spec": {"deletionProtection": true}}));
+/// A replacement keeps the settings that it omits, so that an older manifest does not reset them unnoticed.
+pub fn keep_settings(kind: Kind, sent: &mut Value, current: &Value) {
+    // A malformed spec is refused later.
+    if kind == Kind::Cluster && (sent["spec"].is_object() || sent["spec"].is_null()) {
+        let omitted = select(&public(kind, current)["spec"], |name| Setting::public(name).is_ok() && sent["spec"][name].is_null());
+        merge_value(sent, json!({"spec": omitted}));
     }
 }
 
@@ -86,9 +103,12 @@ pub fn check_applied(kind: Kind, result: &Value, current: &Value) -> Result<(), 
 
 fn service_part(kind: Kind, stored: &Value) -> Value {
     let mut metadata = select(&stored["metadata"], |field| LIFECYCLE.contains(&field));
+    let is_setting = |key: &str| Setting::all_annotated().any(|setting| setting.annotation() == key);
     for field in ["labels", "annotations"] {
         // The copies of the pod ranges and the addresses follow the tenant's fields.
-        metadata[field] = select(&stored["metadata"][field], |key| is_reserved(key) && key != pod_ranges::ANNOTATION && key != addresses::ANNOTATION);
+        metadata[field] = select(&stored["metadata"][field], |key| {
+            is_reserved(key) && key != pod_ranges::ANNOTATION && key != addresses::ANNOTATION && !is_setting(key)
+        });
     }
     json!({"metadata": metadata, "spec": select(&stored["spec"], |field| !kind.has_field("spec", field))})
 }

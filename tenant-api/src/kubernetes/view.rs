@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use wheelhouse_kinds::fleet::cluster::settings::{ClusterSettings, Setting};
 use wheelhouse_kinds::fleet::{API_VERSION, Cluster, NodeGroup, node_group};
 use wheelhouse_meta::duration::human_duration;
 use wheelhouse_tenant_types::scaling;
@@ -89,6 +90,9 @@ pub fn public(kind: Kind, stored: &Value) -> Value {
         Kind::Cluster => {
             spec["suspended"] = (spec["suspended"] == true).into();
             spec["deletionProtection"] = (spec["deletionProtection"] == true).into();
+            for setting in Setting::all_annotated() {
+                spec[setting.name] = as_written(setting, stored);
+            }
             let cluster = Cluster::deserialize(stored).unwrap_or_default();
             status["readyReplicas"] = crate::clusters::ready_replicas(&cluster).into();
             if let Some(order) = crate::clusters::upgrades::progress(&cluster) {
@@ -102,6 +106,12 @@ pub fn public(kind: Kind, stored: &Value) -> Value {
         }
     }
     json!({"apiVersion": API_VERSION, "kind": kind.name(), "metadata": metadata, "spec": spec, "status": status})
+}
+
+/// A setting in the spelling that a manifest gave it, or `90m` would always look out of sync with `1h30m`.
+fn as_written(setting: &Setting, stored: &Value) -> Value {
+    let written = stored["metadata"]["annotations"][setting.annotation()].as_str().and_then(|text| serde_json::from_str::<Value>(text).ok());
+    written.filter(|value| setting.check(value).is_ok()).unwrap_or_else(|| ClusterSettings::annotated_in(stored).get(setting))
 }
 
 /// Undoes [`public`]'s change to [`LAST_APPLIED`] if a client sends that value back. kubectl does so to move to server-side apply, and a

@@ -9,6 +9,7 @@ use http_body_util::BodyExt;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use wheelhouse_client::{ClientError, ListOptions, PatchKind, ResponseBody};
+use wheelhouse_kinds::fleet::cluster::settings::{ClusterSettings, Setting};
 use wheelhouse_kinds::fleet::node_group::NodeGroupKind;
 use wheelhouse_kinds::fleet::{self, Cluster, NodeGroup};
 use wheelhouse_kinds::kind::TypedKind;
@@ -18,7 +19,7 @@ use wheelhouse_tenant_types::consent::{self, Request};
 use super::status::Failure;
 use super::view::{Kind, public, select};
 use super::{Call, addresses, rules};
-use crate::clusters::{deletion_protection, upgrades};
+use crate::clusters::{cluster_settings, deletion_protection, upgrades};
 use crate::limits::MAX_BODY_BYTES;
 use crate::problem::Problem;
 use crate::{node_groups, record, versions};
@@ -43,7 +44,7 @@ type Reply = Result<(StatusCode, Json<Value>), Failure>;
 pub(super) async fn create(call: Call, body: Bytes) -> Reply {
     let sent = parse(&body)?;
     let object = new_object(&call, &sent).await?;
-    reply(&call, send(&call, Method::POST, &call.url(&PARAMETERS), &object).await?)
+    reply(&call, send_new(&call, Method::POST, &object).await?)
 }
 
 pub(super) async fn replace(call: Call, body: Bytes) -> Reply {
@@ -52,7 +53,7 @@ pub(super) async fn replace(call: Call, body: Bytes) -> Reply {
         return Err(Failure::new(422, "metadata.resourceVersion must be specified for an update"));
     }
     let current = current(&call).await?;
-    rules::keep_protection(&mut sent, &current);
+    rules::keep_settings(call.kind, &mut sent, &current);
     reply(&call, update(&call, &sent, &current).await?)
 }
 
@@ -175,6 +176,7 @@ async fn update(call: &Call, sent: &Value, current: &Value) -> Result<Written, F
     let mut object = rules::replacement(call.kind, &sent, current)?;
     check_machines(call, &object, current).await?;
     addresses::check_change(call, &object, current).await?;
+    check_settings(call, &object, current).await?;
     pin_version(call, &mut object, current)?;
     if let Some(record) = record_size(call, &object, current).await? {
         merge_value(&mut object, record);
@@ -196,7 +198,7 @@ async fn apply(call: &Call, sent: &Value) -> Result<Written, Failure> {
         Err(error) if error.is_not_found() => {
             let mut object = new_object(call, sent).await?;
             object["metadata"]["resourceVersion"] = CREATE_ONLY_VERSION.into();
-            let (code, mut created) = send(call, Method::PATCH, &url, &object).await?;
+            let (code, mut created) = send_new(call, Method::PATCH, &object).await?;
             // A dry run echoes the version. Flux tells a creation from an update by its absence.
             if is_dry_run(call) {
                 created["metadata"] = select(&created["metadata"], |field| field != "resourceVersion");
@@ -213,6 +215,7 @@ async fn apply(call: &Call, sent: &Value) -> Result<Written, Failure> {
     pin_version(call, &mut object, &current)?;
     let dry_run = send(call, Method::PATCH, &format!("{url}dryRun=All"), &object).await?;
     rules::check_applied(call.kind, &dry_run.1, &current)?;
+    check_settings(call, &dry_run.1, &current).await?;
     // An applied annotation would belong to the tenant's field manager. So the record comes
     // first, and the apply succeeds only at the version that has it.
     if let Some(record) = record_size(call, &dry_run.1, &current).await? {
@@ -231,10 +234,29 @@ async fn new_object(call: &Call, sent: &Value) -> Result<Value, Failure> {
     let mut object = rules::admit(call.kind, sent, &initial(call, sent).await?)?;
     check_machines(call, &object, &Value::Null).await?;
     if call.kind == Kind::Cluster {
+        check_settings(call, &object, &Value::Null).await?;
         crate::clusters::issuer::add_to_new(&call.app, &mut object["spec"], None).await?;
         addresses::add_to_new(call, name, &mut object["spec"]).await?;
     }
     Ok(object)
+}
+
+async fn send_new(call: &Call, method: Method, object: &Value) -> Result<Written, Failure> {
+    let (code, created) = send(call, method, &call.url(&PARAMETERS), object).await?;
+    if call.kind == Kind::Cluster && !is_dry_run(call) {
+        cluster_settings::record_new(&serde_json::from_value(created.clone()).unwrap_or_default());
+    }
+    Ok((code, created))
+}
+
+/// Checks the settings that a write changes, as the REST API does. Those in the spec need only the role that every write needs.
+async fn check_settings(call: &Call, result: &Value, current: &Value) -> Result<(), Failure> {
+    let (new, old) = (ClusterSettings::annotated_in(result), ClusterSettings::annotated_in(current));
+    let changed = Setting::all_annotated().filter(|setting| new.get(setting) != old.get(setting));
+    let changes = changed.map(|setting| (setting.name, new.get(setting))).collect();
+    let checked = cluster_settings::checked(&call.app, &call.caller, result["metadata"]["name"].as_str().unwrap_or_default(), &changes).await;
+    // Clients retry a 409.
+    checked.map(drop).map_err(|problem| if problem.status == StatusCode::CONFLICT { Failure::new(403, problem.detail) } else { problem.into() })
 }
 
 /// Only a NodeGroup has an image and a provider. `current` is null for a new object.

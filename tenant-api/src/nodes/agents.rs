@@ -9,9 +9,8 @@ use futures::future::join_all;
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ListMeta;
 use serde::Deserialize;
-use serde_json::json;
 use wheelhouse_kinds::fleet::Cluster;
-use wheelhouse_kinds::fleet::cluster::settings::table::AGENT_UPGRADE;
+use wheelhouse_kinds::fleet::cluster::settings::Record;
 use wheelhouse_pki::ClusterBundle;
 use wheelhouse_tenant_types::agent_protocol::{self, AgentNode, Order, PATH, PROGRESS_NAME};
 use wheelhouse_tenant_types::{AgentBuild, AgentUpgrade, AgentUpgradeRequest, Agents, JoinScript, UpgradePhase};
@@ -115,7 +114,7 @@ pub async fn upgrade(app: &App, caller: &Caller, cluster: &Cluster, trial_second
     }
     let now = app.clock.now();
     let order = Order { id: Draw::fresh().id(ORDER_ID_LENGTH), builds, trial_seconds, expires: now.plus(ORDER_LIFE).as_secs() };
-    let fields = json!({AGENT_UPGRADE.name: json!(order).to_string()});
+    let fields = Order::SETTING.set_to(&Record(Some(order.clone())));
     require_support(app, &fields).await?;
     patch_spec(caller, cluster.name(), fields).await?;
     Ok(order.status(None, now.as_secs()))

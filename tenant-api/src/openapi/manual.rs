@@ -25,7 +25,8 @@ const EXTENDS: [(&str, &str); 10] = [
 ];
 
 /// Fields of a request that the schemas which extend it do not repeat.
-const WRITE_ONLY: [(&str, &str); 3] = [("ApiKeyRequest", "ttlSeconds"), ("ClusterRequest", "from"), ("NodeGroupPatch", "removeInstances")];
+const WRITE_ONLY: [(&str, &[&str]); 3] =
+    [("ApiKeyRequest", &["ttlSeconds"]), ("ClusterRequest", &["from", "settings"]), ("NodeGroupPatch", &["removeInstances"])];
 
 fn reference(document: &Value) -> String {
     let mut page = "\n## Operations\n\n| Request | Description | Role | Parameters | Body | Response |\n|---|---|---|---|---|---|\n".to_owned();
@@ -73,10 +74,11 @@ fn section(name: &str, schemas: &Value) -> String {
     let mut summary = schema["description"].as_str().unwrap().to_owned();
     if let Some((_, base)) = EXTENDS.iter().find(|(extended, _)| *extended == name) {
         let omitted = WRITE_ONLY.iter().find(|(request, _)| request == base).map(|(_, field)| *field);
-        for field in schemas[base]["properties"].as_object().unwrap().keys().filter(|field| omitted != Some(field.as_str())) {
+        for field in schemas[base]["properties"].as_object().unwrap().keys().filter(|field| !omitted.unwrap_or_default().contains(&field.as_str())) {
             assert!(schema["properties"].as_object_mut().unwrap().remove(field).is_some(), "{name} lacks {base}.{field}");
         }
-        summary += &format!(" It also has the fields of {}{}.", link(base), omitted.map(|field| format!(", except `{field}`")).unwrap_or_default());
+        let except = omitted.map(|fields| format!(", except `{}`", fields.join("` and `"))).unwrap_or_default();
+        summary += &format!(" It also has the fields of {}{except}.", link(base));
     }
     format!("\n### {name}\n\n{summary}\n\n{FIELDS_HEADER}{}", rows(name, &schema, schemas))
 }

@@ -76,7 +76,7 @@ pub(crate) fn all() -> Vec<Route> {
         get("/v1/versions", versions::list).named("listVersions", "List the offered Kubernetes versions").needs(Any),
         get("/v1/providers", providers::list).named("listProviders", "List the available node group providers").needs(Any),
 
-        post("/v1/clusters", 202, clusters::create).named("createCluster", "Create or clone a cluster").needs(Somewhere(Admin)),
+        post("/v1/clusters", 202, clusters::create_with_settings).named("createCluster", "Create or clone a cluster").needs(Somewhere(Admin)),
         get("/v1/clusters", clusters::list).named("listClusters", "List clusters").needs(Any),
         get("/v1/clusters/{name}", clusters::get).named("getCluster", "Get a cluster, or wait for its next change").needs(Cluster(User)),
         patch("/v1/clusters/{name}", clusters::patch).named("updateCluster", "Change a cluster's settings")

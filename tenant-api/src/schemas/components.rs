@@ -60,7 +60,7 @@ fn tidy(schema: Value) -> Value {
 /// Turns the `allOf` of a struct with a flattened field into one object. In an `allOf`, a part that refuses unknown fields refuses the others'.
 fn merge_flattened(schema: &Value, schemas: &Value) -> Value {
     let Some(parts) = schema["allOf"].as_array() else { return schema.clone() };
-    let parts: Vec<&Value> = parts.iter().map(|part| resolve(part, schemas)).collect();
+    let parts: Vec<Value> = parts.iter().map(|part| merge_flattened(resolve(part, schemas), schemas)).collect();
     let fields: Map<String, Value> = parts.iter().filter_map(|part| part["properties"].as_object().cloned()).flatten().collect();
     let required: Vec<&Value> = parts.iter().filter_map(|part| part["required"].as_array()).flatten().collect();
     let mut merged = json!({"type": "object", "description": schema["description"], "properties": fields, "required": required});

@@ -5,14 +5,15 @@
 use std::sync::LazyLock;
 
 use serde_json::{Value, json};
-use wheelhouse_tenant_types::{Cluster, ClusterAccessRequest, ClusterPatch, NodeGroup, NodeGroupRequest};
+use wheelhouse_kinds::fleet::cluster::settings::Setting;
+use wheelhouse_tenant_types::{Cluster, ClusterPatch, NewClusterRequest, NodeGroup, NodeGroupRequest};
 
 use super::components::{self, add, resolve};
 
 /// The schemas that the objects take their fields from, as the OpenAPI document has them.
 pub static SCHEMAS: LazyLock<Value> = LazyLock::new(|| {
     let mut schemas = Vec::new();
-    for add in [add::<ClusterAccessRequest>, add::<ClusterPatch>, add::<Cluster>, add::<NodeGroupRequest>, add::<NodeGroup>] {
+    for add in [add::<NewClusterRequest>, add::<ClusterPatch>, add::<Cluster>, add::<NodeGroupRequest>, add::<NodeGroup>] {
         add(&mut schemas);
     }
     components::of(&schemas)
@@ -21,6 +22,9 @@ pub static SCHEMAS: LazyLock<Value> = LazyLock::new(|| {
 /// The Cluster object as tenants see it.
 pub fn cluster_object() -> Value {
     let mut spec = fields("ClusterRequest", "additionalPodCIDRs replicas version network deletionProtection");
+    for setting in Setting::all_annotated() {
+        spec[setting.name] = field("SettingValues", setting.name);
+    }
     spec["suspended"] = field("ClusterPatch", "suspended");
     spec["allowedAddresses"] = field("ClusterPatch", "allowedAddresses");
     spec["allowedAddresses"]["description"] =

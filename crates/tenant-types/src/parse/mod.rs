@@ -2,7 +2,6 @@
 //!
 //! An error is a message without the field's name, such as "must not be empty": each caller spells the field differently.
 
-mod duration;
 mod key;
 mod moment;
 mod policy;
@@ -10,12 +9,12 @@ mod policy;
 use wheelhouse_kinds::fleet::node_group::MAX_GROUP_NAME;
 use wheelhouse_meta::validation::{dns1123_label, dns1123_subdomain};
 
-pub use duration::duration;
 pub use key::{KEY_SUFFIX_LENGTH, Key, ROLE_KEY_PREFIX, TENANT_ID_LENGTH, api_key, bearer, is_account_id};
 pub use moment::{MOMENT_HELP, moment};
 pub use policy::audit_policy;
 pub use wheelhouse_kinds::fleet::account_settings::{member_name, provider_name};
 pub use wheelhouse_kinds::fleet::cluster::addresses::address_range;
+pub use wheelhouse_kinds::fleet::cluster::settings::duration;
 pub use wheelhouse_kinds::fleet::cluster::{pod_cidr, service_cidr};
 pub use wheelhouse_kinds::fleet::role::pattern as cluster_pattern;
 

@@ -56,7 +56,7 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
         Cluster::Allow(options) => cluster_access::allow(&api, output, options).await?,
         Cluster::Agents { name } => super::agents::show(&api, output, &name).await?,
         Cluster::Settings(options) => super::cluster_settings::run(&api, output, options).await?,
-        Cluster::Create { name, replicas, version, from, pod_cidr, service_cidr, dns, allow, deletion_protection, wait } => {
+        Cluster::Create { name, replicas, version, from, pod_cidr, service_cidr, dns, allow, deletion_protection, set, wait } => {
             let pod_cidr: Vec<String> = pod_cidr.iter().map(|text| range("--pod-cidr", text, parse::pod_cidr)).collect::<Result<_, _>>()?;
             let service_cidr = service_cidr.map(|text| range("--service-cidr", &text, parse::service_cidr)).transpose()?;
             let network = NetworkRequest { pod_cidr: pod_cidr.first().cloned(), service_cidr, dns };
@@ -72,7 +72,7 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
             };
             let allowed_addresses = (!allow.is_empty()).then_some(allow);
             let request = types::ClusterAccessRequest { cluster: request, public_issuer: None, allowed_addresses };
-            let mut cluster = api.create_cluster_with_access(&request).await?;
+            let mut cluster = api.create_cluster_with_settings(&types::NewClusterRequest::new(request, set.into_iter().collect())).await?;
             if let Some(limit) = wait.wait {
                 cluster = ready(&api, &name, limit).await?;
             }

@@ -3,7 +3,7 @@
 use serde_json::Value;
 use wheelhouse_tenant_client::types::{Setting, SettingValues};
 
-use crate::api::Api;
+use crate::api::{Api, Reply};
 use crate::args::Output;
 use crate::error::CliError;
 use crate::output;
@@ -22,11 +22,13 @@ pub struct Options {
     /// Settings to change. A switch is `true` or `false`, and commas separate the entries of a list.
     #[arg(value_name = "NAME=VALUE", value_parser = change)]
     changes: Vec<(String, Value)>,
+    /// Return a setting to its default. Repeat the flag for several.
+    #[arg(long, value_name = "NAME", value_parser = reset)]
+    reset: Vec<(String, Value)>,
 }
 
-pub async fn run(api: &Api, output: Output, Options { name, changes }: Options) -> Result<(), CliError> {
-    let changes = SettingValues::from_iter(changes);
-    let settings = if changes.values.is_empty() { api.cluster_settings(&name).await? } else { api.patch_cluster_settings(&name, &changes).await? };
+pub async fn run(api: &Api, output: Output, options: Options) -> Result<(), CliError> {
+    let settings = exchange(api, options).await?;
     if output.is_table() {
         output::list_shortened(output, &Vec::from_iter(settings.value.values), &COLUMNS, "DESCRIPTION", "");
     } else {
@@ -35,8 +37,27 @@ pub async fn run(api: &Api, output: Output, Options { name, changes }: Options) 
     Ok(())
 }
 
-fn change(text: &str) -> Result<(String, Value), String> {
-    let (name, value) = text.split_once('=').ok_or("must have the form NAME=VALUE")?;
-    let value = Setting::public(name).and_then(|setting| setting.parse(value)).map_err(|rule| format!("{name} {rule}"))?;
-    Ok((name.to_owned(), value))
+/// Makes the changes, if there are any, and returns all settings.
+async fn exchange(api: &Api, Options { name, changes, reset }: Options) -> Result<Reply<SettingValues>, CliError> {
+    let changes: SettingValues = reset.into_iter().chain(changes).collect();
+    Ok(if changes.values.is_empty() { api.cluster_settings(&name).await? } else { api.patch_cluster_settings(&name, &changes).await? })
 }
+
+pub fn change(text: &str) -> Result<(String, Value), String> {
+    let (name, value) = text.split_once('=').ok_or("must have the form NAME=VALUE")?;
+    let setting = named(name)?;
+    Ok((setting.name.to_owned(), setting.parse(value).map_err(|rule| format!("{} {rule}", setting.name))?))
+}
+
+/// Sends the default, because an older service refuses null.
+fn reset(name: &str) -> Result<(String, Value), String> {
+    named(name).map(|setting| (setting.name.to_owned(), setting.default_value()))
+}
+
+fn named(name: &str) -> Result<&'static Setting, String> {
+    let found = Setting::all_public().find(|setting| setting.name.eq_ignore_ascii_case(name.trim()));
+    found.map_or_else(|| Setting::public(name).map_err(|rule| format!("{name} {rule}")), Ok)
+}
+
+#[cfg(test)]
+mod tests;

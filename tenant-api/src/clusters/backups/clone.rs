@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use wheelhouse_base::Moment;
 use wheelhouse_kinds::fleet::cluster::ClusterSpec;
 use wheelhouse_kinds::fleet::cluster::backup::Origin;
+use wheelhouse_kinds::fleet::cluster::settings::table::ADDITIONAL_POD_CIDRS;
 use wheelhouse_kinds::fleet::{Cluster, Role};
 pub use wheelhouse_tenant_types::CloneSource as Source;
 
@@ -22,7 +23,7 @@ use crate::versions;
 pub(crate) async fn make(
     app: &App,
     caller: &Caller,
-    request: Create,
+    mut request: Create,
     from: &Source,
     extras: Extras,
     idempotency: &Idempotency,
@@ -39,15 +40,18 @@ pub(crate) async fn make(
     let source = find(caller, &from.cluster).await?;
     require_on_both(caller, source.name(), &request.name)?;
     require_not_deleting(&source)?;
+    let settings = cluster_settings::checked(app, caller, &request.name, &extras.settings).await?;
+    // `spec` checks the ranges against those of the source.
+    request.additional_pod_cidrs = serde_json::from_value(settings[ADDITIONAL_POD_CIDRS.setting.name].clone()).ok().or(request.additional_pod_cidrs);
     let spec = ClusterSpec {
-        deletion_protection: extras.protected,
         public_issuer: Some(issuer::base(app, extras.public_issuer.unwrap_or(source.public_issuer().is_some()), source.public_issuer()).await?),
         allowed_addresses: Some(addresses(app, caller, &source, &request.name, extras.allowed_addresses).await?),
         ..spec(&source, at, &request)?
     };
     versions::require_offered(app, &spec.version).await?;
     require_archive(app, caller, &source).await?;
-    let fields = Cluster { spec, ..source.cloned_at(at) }.fields();
+    let mut fields = Cluster { spec, ..source.cloned_at(at) }.fields();
+    wheelhouse_meta::patch::merge_value(&mut fields, settings);
     cluster_settings::require_support(app, &fields).await?;
     clusters::submit(caller, &request.name, fields, idempotency).await
 }

@@ -8,9 +8,10 @@ use serde::Deserialize;
 use super::form_page;
 use super::moment::{Choice, Picker};
 use crate::clusters::backups::clone::{self, Source};
-use crate::clusters::{Create, PublicCluster};
+use crate::clusters::{Create, Extras, PublicCluster};
 use crate::console::form::Submitted;
 use crate::console::frame::ClusterPage;
+use crate::console::named_settings::{self, Typed};
 use crate::console::parts::{Field, field, hidden, trouble};
 use crate::console::session::Session;
 use crate::console::sign_in::Nothing;
@@ -24,6 +25,8 @@ pub struct Fields {
     at: String,
     #[serde(flatten)]
     choice: Choice,
+    #[serde(flatten)]
+    settings: Typed,
 }
 
 fn view(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fields, problem: Option<&Problem>) -> Markup {
@@ -38,6 +41,7 @@ fn view(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fields, 
             (field(&name, problem))
             (picker.view("from.at", &fields.at, &fields.choice, problem))
             p.hint { "Leave both empty to clone the latest state." }
+            (named_settings::for_new_cluster(&fields.settings, problem))
             div.buttons { button.primary type="submit" { "Create clone" } a.button href={ "/clusters/" (cluster.name) "/backups" } { "Cancel" } }
         }
     }
@@ -66,7 +70,8 @@ pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Fields>) 
     let made = async {
         let at = fields.choice.optional("from.at", &fields.at, session.app.clock.now())?;
         let from = Source { cluster: name, at: at.map(|at| at.to_string()) };
-        clone::make(&session.app, &session.caller, request, &from, crate::clusters::Extras::default(), &once.idempotency()).await
+        let extras = Extras { settings: named_settings::given(&fields.settings)?, ..Extras::default() };
+        clone::make(&session.app, &session.caller, request, &from, extras, &once.idempotency()).await
     };
     Ok(match made.await {
         Ok(clone) => Redirect::to(&format!("/clusters/{}/backups", clone.name())).into_response(),

@@ -21,7 +21,7 @@ fn subjects() -> [(&'static str, &'static str, Value); 9] {
     let cluster = json!({
         "name": UNIQUE, "replicas": 3, "version": "v1.36", "network": network, "kubeconfig_ttl": "1h", "timeouts": timeouts,
         "from": null, "held": false, "deletion_protection": false, "additional_pod_cidrs": ["10.40.0.0/16"], "suspended": false,
-        "public_issuer": false, "allowed_addresses": ["127.0.0.0/8"],
+        "public_issuer": false, "allowed_addresses": ["127.0.0.0/8"], "settings": {},
     });
     let token = json!({"cluster": "base", "ttl": "1h", "description": "d"});
     let group = json!({

@@ -128,7 +128,7 @@ impl DeletedCluster {
     /// the spec in its annotations.
     pub fn offer(cluster: &Cluster, deleted_at: Timestamp) -> Value {
         let mut config_map = Self::of(cluster, deleted_at).config_map(cluster.namespace());
-        for (key, value) in ClusterSettings::annotated(&cluster.metadata).annotations() {
+        for (key, value) in ClusterSettings::annotated(&cluster.metadata).inherited(|setting| setting.is_undeleted).annotations() {
             config_map["metadata"]["annotations"][key] = value.into();
         }
         config_map

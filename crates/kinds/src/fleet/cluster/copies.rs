@@ -13,7 +13,7 @@ impl Cluster {
         let ClusterSpec { version, network, issuer, limits, storage_quota_bytes, .. } = self.spec.clone();
         let origin = Some(Origin::clone_of(self.cluster_id(), at));
         let spec = ClusterSpec { version, network, issuer, limits, storage_quota_bytes, origin, held: true, ..ClusterSpec::default() };
-        Self::new("Cluster", self.namespace(), "", spec).with_settings(&self.settings().for_clone())
+        Self::new("Cluster", self.namespace(), "", spec).with_settings(&self.settings().inherited(|setting| setting.is_cloned))
     }
 
     /// Gives up the members, and orders a new group from the archive of `id`. The next

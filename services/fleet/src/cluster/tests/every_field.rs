@@ -91,7 +91,9 @@ fn every_field_survives_clone_undelete_lost_and_recovery_unless_it_is_listed() {
         let offer = world.view.get::<ConfigMap>(KEY.0, &DeletedCluster::config_map_name(&id)).unwrap();
         let undeleted = DeletedCluster::read(&offer).unwrap().undeleted(KEY.0, KEY.1);
         world.replace_cluster(undeleted.with_settings(&ClusterSettings::annotated(&offer.metadata)));
-        assert_changes("undelete", &world.cluster(), &["suspended"]);
+        let mut not_undeleted = vec!["suspended"];
+        not_undeleted.extend(table::ALL.iter().filter(|setting| !setting.is_undeleted).map(|setting| setting.name));
+        assert_changes("undelete", &world.cluster(), &not_undeleted);
     }
 }
 

@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use uuid::Uuid;
-use wheelhouse_tenant_client::types::{self, ClusterPatch, ClusterState, CredentialRequest, RestorePhase};
+use wheelhouse_tenant_client::types::{self, ClusterPatch, ClusterState, CredentialRequest, NewClusterRequest, RestorePhase};
 use wheelhouse_tenant_client::{ApiError, Reply};
 
-use super::kept_addresses;
 use super::schema::DEFAULT_CREDENTIAL_LIFE;
 use super::state::{Cluster, Credential};
 use super::version::Step;
+use super::{kept_addresses, settings};
 use crate::framework::{Context, Diagnostic, Failure, Path};
 use crate::service::{self, CallError, Clock, LONG, Patience, SHORT, explain, follow, is_fresh, patiently};
 
@@ -84,11 +84,15 @@ async fn ask_for(cx: &Context, wanted: &Cluster, summary: &str, clock: Clock) ->
             gone(cx, &wanted.name, None, clock).await.map_err(failed)?;
             continue;
         }
-        let body = wanted.request();
-        let made = patiently(cx, clock.patience(), || async { Ok(cx.api.once(&key)?.create_cluster_with_access(&body).await?.value) }).await;
+        let body = NewClusterRequest::new(wanted.request(), settings::changes(None, wanted.settings.as_ref()));
+        let made = patiently(cx, clock.patience(), || async { Ok(cx.api.once(&key)?.create_cluster_with_settings(&body).await?.value) }).await;
         return match (made, there) {
             (Ok(answer), None) => Ok(answer),
             (Ok(answer), Some(_)) if is_fresh(answer.created_at.as_deref(), Timestamp::now()) => {
+                // The interrupted apply may have had other settings.
+                if body.settings.is_some() {
+                    settings::store(cx, None, wanted).await.map_err(failed)?;
+                }
                 cx.warn(Diagnostic::warning(
                     format!("Adopted existing cluster {}", wanted.name),
                     "An interrupted apply created it. It is now in the state.",
@@ -123,6 +127,7 @@ pub async fn read(cx: &Context, state: Cluster) -> Result<Option<Cluster>, Failu
         return Ok(None);
     }
     let mut cluster = state.seen(&answer);
+    settings::refresh(cx, &mut cluster).await.map_err(|error| explain(cx, &summary, error))?;
     cluster.credential = current_credential(cx, &cluster).await;
     Ok(Some(cluster))
 }
@@ -165,11 +170,19 @@ async fn only_ca(cx: &Context, name: &str) -> Option<Credential> {
     Some(Credential { cluster_ca_certificate: Some(connection.ca_certificate), ..Credential::withheld() })
 }
 
-pub async fn update(cx: &Context, prior: Cluster, wanted: Cluster) -> Result<Cluster, Failure<Cluster>> {
+pub async fn update(cx: &Context, mut prior: Cluster, mut wanted: Cluster) -> Result<Cluster, Failure<Cluster>> {
     let summary = format!("Failed to update cluster {}", prior.name);
     let clock = Clock::start(wanted.timeout(|timeouts| &timeouts.update));
-    let mut cluster = Cluster { id: prior.id.clone(), ..wanted.clone() };
     let failed = |error, left: Cluster| Failure::from(explain(cx, &summary, error)).leaving(left);
+    if wanted.settings != prior.settings {
+        settings::store(cx, prior.settings.as_ref(), &wanted).await.map_err(|error| failed(error, prior.clone()))?;
+        prior.settings.clone_from(&wanted.settings);
+        // The plan has left these attributes unknown, unless they are configured.
+        let stored = service::cluster(cx, &prior.name).await.map_err(|error| failed(error, prior.clone()))?;
+        wanted.deletion_protection.get_or_insert(*prior.deletion_protection.insert(stored.deletion_protection));
+        wanted.additional_pod_cidrs.get_or_insert(prior.additional_pod_cidrs.insert(stored.additional_pod_cidrs).clone());
+    }
+    let mut cluster = Cluster { id: prior.id.clone(), ..wanted.clone() };
     // First, because the list may have to admit this machine for the other steps.
     let access = ClusterPatch {
         public_issuer: wanted.public_issuer.filter(|on| Some(*on) != prior.public_issuer),

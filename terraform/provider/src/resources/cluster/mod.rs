@@ -10,6 +10,7 @@
 mod kept_addresses;
 mod life;
 mod schema;
+mod settings;
 mod state;
 mod version;
 
@@ -36,7 +37,7 @@ impl Resource for ClusterResource {
     }
 
     fn validate(config: &Value) -> Vec<Diagnostic> {
-        [schema::validate(config), schema::validate_clone(config)].concat()
+        [schema::validate(config), schema::validate_clone(config), settings::validate(config)].concat()
     }
 
     /// Without a credential, or with another life for it, there will be a new one.
@@ -45,6 +46,7 @@ impl Resource for ClusterResource {
         if change.prior.get("kubeconfig_ttl").is_null() {
             change.replace.retain(|path| *path != Path::attribute("from"));
         }
+        settings::plan(change);
         if change.changes("public_issuer") {
             change.forget(&["issuer"]);
         }
@@ -125,6 +127,35 @@ mod tests {
         assert_eq!(plan(Value::Null).planned, older);
         let enabled = plan(true.into());
         assert!(enabled.planned.get("issuer").is_unknown() && enabled.replace.is_empty());
+    }
+
+    #[test]
+    fn a_state_without_settings_plans_no_change_and_a_setting_makes_its_own_attribute_unknown() {
+        let older = serde_json::json!({"name": "a", "replicas": 3, "kubeconfig_ttl": "30d", "kubeconfig": "k", "deletion_protection": true});
+        let older = schema::schema().complete(Value::from_json(&older));
+        let plan = |settings: Value| {
+            let mut proposed = older.clone();
+            proposed.set("settings", settings.clone());
+            let config = Value::map([("name", "a".into()), ("settings", settings)]);
+            let mut change = crate::framework::plan::change(&schema::schema(), older.clone(), proposed, config);
+            ClusterResource::plan(&mut change);
+            change
+        };
+        assert_eq!(plan(Value::Null).planned, older);
+        let changed = plan(Value::map([("deletionProtection", "false".into())]));
+        assert!(changed.planned.get("deletion_protection").is_unknown() && changed.replace.is_empty());
+    }
+
+    #[test]
+    fn an_invalid_unknown_or_repeated_setting_is_refused_at_its_key() {
+        let problems = |name: &str, value: Value, own: Value| -> Vec<String> {
+            let config = Value::map([("settings", Value::map([(name, value)])), ("deletion_protection", own)]);
+            ClusterResource::validate(&config).into_iter().map(|found| found.detail).collect()
+        };
+        assert!([" True".into(), Value::Unknown].into_iter().all(|value| problems("deletionProtection", value, Value::Null).is_empty()));
+        assert_eq!(problems("deletionProtection", "1".into(), Value::Null), [r#"settings["deletionProtection"] must be true or false."#]);
+        assert!(problems("deletionProtection", "true".into(), true.into())[0].contains("together with `deletion_protection`"));
+        assert!(problems("held", "true".into(), Value::Null)[0].contains("is not one of the settings"));
     }
 
     #[test]

@@ -39,6 +39,9 @@ pub const DEFAULT_CREDENTIAL_LIFE: &str = "30d";
 const ALLOWED_ADDRESSES: &str = "IP addresses and CIDRs that may connect, including Terraform's own. **An empty list allows all.** A change needs \
     the role `owner`. If omitted, the current list stays, also through a replacement.";
 
+const SETTINGS: &str = "Settings by name, spelled as for `wheelhouse cluster settings`. A new cluster is created with them. Removing an entry resets \
+    its setting if that is possible, and settings that were never listed stay as they are.";
+
 pub fn schema() -> Schema {
     Schema::new(
         "Manages a hosted Kubernetes control plane and an admin kubeconfig for it.",
@@ -71,6 +74,7 @@ pub fn schema() -> Schema {
             Attribute::new("allowed_addresses", Kind::Texts, ALLOWED_ADDRESSES)
                 .optional_computed()
                 .check(Check::Rule(Rule { name: "address", problem: |text| parse::address_range(text).err() })),
+            Attribute::new("settings", Kind::TextMap, SETTINGS),
             timeouts::attribute(),
             Attribute::text("id", "Globally unique ID of the cluster: `c-` and ten characters.").computed(),
             Attribute::text("endpoint", "URL of the cluster's API server. Use it as the kubernetes provider's `host`.").computed(),

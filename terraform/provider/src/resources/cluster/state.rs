@@ -23,6 +23,7 @@ pub struct Cluster {
     pub deletion_protection: Option<bool>,
     pub public_issuer: Option<bool>,
     pub allowed_addresses: Option<Vec<String>>,
+    pub settings: Option<super::settings::Texts>,
     pub issuer: Option<String>,
     pub kubeconfig_ttl: Option<String>,
     pub timeouts: Option<Timeouts>,

@@ -24,10 +24,8 @@ impl ClusterSetting {
         Setting::public(&self.name)?.parse(self.value.as_deref().ok_or("must be set")?)
     }
 
-    /// Keeps the configured spelling while the service has the same value.
     fn seen(self, answer: &SettingValues) -> Option<Self> {
-        let value = answer.values.get(&self.name)?;
-        Some(if self.parsed().as_ref() == Ok(value) { self } else { Self { value: Some(Setting::text(value)), ..self } })
+        Some(Self { value: Some(spelling(&self.name, self.value.as_ref(), answer)?), ..self })
     }
 
     async fn store(self, cx: &Context) -> Result<Self, Failure<Self>> {
@@ -38,6 +36,13 @@ impl ClusterSetting {
         patiently(cx, LONG, || cx.api.patch_cluster_settings(&cluster, &changes)).await.map_err(failed)?;
         Ok(self)
     }
+}
+
+/// A setting's value as text. It keeps the configured spelling while the service has the same value.
+pub fn spelling(name: &str, configured: Option<&String>, answer: &SettingValues) -> Option<String> {
+    let value = answer.values.get(name)?;
+    let same = configured.filter(|text| Setting::public(name).and_then(|setting| setting.parse(text)).as_ref() == Ok(value));
+    Some(same.cloned().unwrap_or_else(|| Setting::text(value)))
 }
 
 /// Empty if the cluster is gone.
@@ -97,8 +102,7 @@ impl Resource for ClusterSettingResource {
     async fn list(cx: &Context, parents: &Value) -> Result<Vec<ClusterSetting>, Vec<Diagnostic>> {
         let cluster = parents.get("cluster").text().unwrap_or_default();
         let answer = settings_of(cx, cluster).await.map_err(|error| explain(cx, "Failed to list the cluster's settings", error))?;
-        let listed =
-            Setting::all_public().filter(|setting| !setting.is_in_spec() && answer.values.get(setting.name) != Some(&setting.default_value()));
+        let listed = Setting::all_annotated().filter(|setting| answer.values.get(setting.name) != Some(&setting.default_value()));
         Ok(listed
             .filter_map(|setting| ClusterSetting { cluster: cluster.to_owned(), name: setting.name.to_owned(), value: None }.seen(&answer))
             .collect())

@@ -10,12 +10,15 @@
 //! annotation `settings.fleet.wheelhouse.dev/NAME`, in JSON. The specs get no further fields: their
 //! structs are public, and an older host drops unknown fields whereas it keeps annotations.
 //!
-//! Values stay JSON on their way, so a build also carries the settings of a newer one.
+//! Values stay JSON on their way, so a build also carries the settings of a newer one. Code that acts on a setting
+//! gets its Rust type from [`ClusterSettings::read`].
 
 mod definition;
+mod duration;
 pub mod table;
 #[cfg(test)]
 mod tests;
+mod types;
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -26,13 +29,15 @@ use serde_json::{Value, json};
 use wheelhouse_meta::field::{FieldError, Path};
 use wheelhouse_schema::Schema;
 
-pub use self::definition::{Setting, Shape};
+pub use self::definition::{Setting, Shape, Typed};
+pub use self::duration::duration;
 use self::table::ALL;
+pub use self::types::{Choice, Record, SettingType, Size};
 use super::{Cluster, ClusterSpec};
-use crate::fleet::control_plane_replica;
+use crate::fleet::{annotations, control_plane_replica};
 use crate::kind::Verdict;
 
-const PREFIX: &str = "settings.fleet.wheelhouse.dev/";
+const PREFIX: &str = annotations::SETTING.key;
 
 /// The settings that differ from their defaults, including those that this build does not know.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,7 +45,14 @@ const PREFIX: &str = "settings.fleet.wheelhouse.dev/";
 pub struct ClusterSettings(BTreeMap<String, Value>);
 
 impl ClusterSettings {
-    /// The value in effect.
+    /// The value in effect. An invalid one, which an older build may have accepted, counts as the default.
+    pub fn read<T: SettingType>(&self, Typed { setting, .. }: &Typed<T>) -> T {
+        let stored = self.0.get(setting.name).map(Setting::text).filter(|text| setting.parse(text).is_ok());
+        let value = stored.and_then(|text| T::parse(text.trim()).ok());
+        value.unwrap_or_else(|| T::parse(setting.default).expect("a test parses each default"))
+    }
+
+    /// The value as JSON, for code that treats all settings alike.
     pub fn get(&self, setting: &Setting) -> Value {
         self.0.get(setting.name).cloned().unwrap_or_else(|| setting.default_value())
     }
@@ -49,7 +61,7 @@ impl ClusterSettings {
         self.0.is_empty()
     }
 
-    /// The settings in an object's annotations. A value that is not JSON counts as a string.
+    /// The settings in an object's annotations, in their canonical spelling. A value that is not JSON counts as a string.
     pub fn annotated(metadata: &ObjectMeta) -> Self {
         Self::from_annotations(metadata.annotations.iter().flatten().map(|(key, text)| (key.as_str(), text.as_str())))
     }
@@ -61,9 +73,13 @@ impl ClusterSettings {
     }
 
     fn from_annotations<'a>(annotations: impl Iterator<Item = (&'a str, &'a str)>) -> Self {
-        let value = |text: &str| serde_json::from_str::<Value>(text).unwrap_or_else(|_| text.into());
-        let settings = annotations.filter_map(|(key, text)| Some((key.strip_prefix(PREFIX)?.to_owned(), value(text))));
-        Self(settings.filter(|(_, value)| !is_default(value)).collect())
+        let settings = annotations.filter_map(|(key, text)| {
+            let name = key.strip_prefix(PREFIX)?;
+            let written = serde_json::from_str::<Value>(text).unwrap_or_else(|_| text.into());
+            let known = Setting::named(name).filter(|_| !written.is_null());
+            Some((name.to_owned(), known.and_then(|setting| setting.parse(&Setting::text(&written)).ok()).unwrap_or(written)))
+        });
+        Self(settings.filter(|(name, value)| !is_default(name, value)).collect())
     }
 
     /// The reverse of [`ClusterSettings::annotated`].
@@ -79,8 +95,9 @@ impl ClusterSettings {
         self
     }
 
-    pub(super) fn for_clone(mut self) -> Self {
-        self.0.retain(|name, _| Setting::named(name).is_none_or(|setting| setting.is_cloned));
+    /// Those that a copy of the cluster inherits. It inherits all that this build does not know.
+    pub(super) fn inherited(mut self, is_inherited: fn(&Setting) -> bool) -> Self {
+        self.0.retain(|name, _| Setting::named(name).is_none_or(is_inherited));
         self
     }
 
@@ -94,7 +111,7 @@ impl Cluster {
     pub fn settings(&self) -> ClusterSettings {
         let Value::Object(fields) = self.fields() else { return ClusterSettings::default() };
         let is_setting = |name: &str| Setting::named(name).is_some() || !is_cluster_field(name);
-        ClusterSettings(fields.into_iter().filter(|(name, value)| is_setting(name) && !is_default(value)).collect())
+        ClusterSettings(fields.into_iter().filter(|(name, value)| is_setting(name) && !is_default(name, value)).collect())
     }
 
     /// Adds settings to those that it has. Skips a value that its field in the spec cannot hold.
@@ -139,17 +156,29 @@ pub fn merge_patch(fields: &Value) -> Value {
         if is_cluster_field(name) {
             patch["spec"][name] = value.clone();
         } else {
-            patch["metadata"]["annotations"][format!("{PREFIX}{name}")] = (!is_default(value)).then(|| value.to_string()).into();
+            patch["metadata"]["annotations"][format!("{PREFIX}{name}")] = (!is_default(name, value)).then(|| value.to_string()).into();
         }
     }
     patch
+}
+
+/// One of [`Cluster::fields`] as users see it: a record is an object.
+pub fn shown(name: &str, value: &Value) -> Value {
+    let record = value.as_str().filter(|_| Setting::named(name).is_some_and(|setting| setting.shape == Shape::Record));
+    record.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_else(|| value.clone())
 }
 
 /// Checks the annotated settings that differ from `old`. Unknown ones may be from a newer build.
 pub(super) fn validate(new: &Cluster, old: Option<&Cluster>, verdict: &mut Verdict) {
     let stored = old.map(|old| ClusterSettings::annotated(&old.metadata)).unwrap_or_default();
     let annotations = Path::new("metadata.annotations");
-    for (name, value) in ClusterSettings::annotated(&new.metadata).0.iter().filter(|(name, value)| stored.0.get(*name) != Some(*value)) {
+    let settings = ClusterSettings::annotated(&new.metadata);
+    for setting in ALL.iter().filter(|setting| setting.is_permanent && !setting.is_in_spec()) {
+        if stored.0.get(setting.name).is_some_and(|value| setting.check(value).is_ok() && *value != settings.get(setting)) {
+            verdict.errors.push(FieldError::forbidden(&annotations.key(&setting.annotation()), "cannot be changed or reset once it is set"));
+        }
+    }
+    for (name, value) in settings.0.iter().filter(|(name, value)| stored.0.get(*name) != Some(*value)) {
         let key = format!("{PREFIX}{name}");
         if is_cluster_field(name) {
             verdict.errors.push(FieldError::forbidden(&annotations.key(&key), format!("set spec.{name} instead")));
@@ -159,8 +188,9 @@ pub(super) fn validate(new: &Cluster, old: Option<&Cluster>, verdict: &mut Verdi
     }
 }
 
-fn is_default(value: &Value) -> bool {
-    value.is_null() || value.as_bool() == Some(false) || value.as_str() == Some("") || value.as_array().is_some_and(Vec::is_empty)
+/// The default of an unknown setting may be `true` or a list, so only an empty string counts for it.
+fn is_default(name: &str, value: &Value) -> bool {
+    value.is_null() || Setting::named(name).map_or(*value == "", |setting| *value == setting.default_value())
 }
 
 fn is_cluster_field(name: &str) -> bool {

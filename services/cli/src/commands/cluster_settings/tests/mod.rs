@@ -1,0 +1,135 @@
+//! Takes every public setting through every front, against a tenant API in this process. A new setting needs no change here.
+
+mod fronts;
+mod service;
+
+use std::panic::AssertUnwindSafe;
+
+use futures::FutureExt;
+use serde_json::{Value, json};
+use wheelhouse_kinds::fleet::Role;
+use wheelhouse_kinds::fleet::cluster::settings::Setting;
+
+use self::fronts::{Front, POD_CIDR, Step, User};
+use self::service::{Service, key_with};
+
+const FRONTS: [Front; 6] = [Front::Cli, Front::Rest, Front::Console, Front::Terraform, Front::ServerSideApply, Front::MergePatch];
+
+#[tokio::test]
+async fn every_setting_is_given_at_creation_read_set_and_reset_through_every_front() {
+    let service = Service::start().await;
+    let mut failed = Vec::new();
+    for setting in Setting::all_public() {
+        for front in FRONTS {
+            let what = format!("{} through {front:?}", setting.name);
+            eprintln!("{what}");
+            if AssertUnwindSafe(Box::pin(assert_works(&service, setting, front))).catch_unwind().await.is_err() {
+                failed.push(what);
+            }
+        }
+    }
+    assert!(failed.is_empty(), "{failed:#?}");
+}
+
+async fn assert_works(service: &Service, setting: &'static Setting, front: Front) {
+    let (example, default) = (setting.parse(setting.example).unwrap(), setting.default_value());
+    let owner = service.sign_up().await;
+    let key = key_with(&owner, setting.role.unwrap()).await;
+    let weaker = key_with(&owner, Role::ALL.into_iter().rfind(|role| Some(*role) < setting.role).unwrap()).await;
+    let user = |purpose: &str| {
+        let cluster = format!("{purpose}-{}-{front:?}", setting.name).to_lowercase();
+        User { service, front, key: key.clone(), cluster, setting, terraform_state: Default::default() }
+    };
+    let assert_refused = |result: Result<(), String>, word: &str| assert!(result.as_ref().is_err_and(|error| error.contains(word)), "{result:?}");
+    let invalid = "x".repeat(5000);
+
+    let mut given = user("given");
+    let creation = Step::Create(Some(setting.example));
+    assert_refused(User { key: weaker.clone(), ..given.clone() }.take(creation).await, "role");
+    assert_refused(given.take(Step::Create(Some(&invalid))).await, "must ");
+    given.take(creation).await.unwrap();
+    assert_eq!(given.read().await, example);
+    assert_eq!(owner.cluster(&given.cluster).await.unwrap().generation, 1, "it took a second write");
+    assert_eq!(service.audited(&given.cluster, setting.name).await.len(), 1);
+
+    let mut later = user("later");
+    later.take(Step::Create(None)).await.unwrap();
+    assert_refused(User { key: weaker, ..later.clone() }.take(Step::Set(setting.example)).await, "role");
+    assert_refused(later.take(Step::Set(&invalid)).await, "must ");
+    assert_eq!(later.read().await, default);
+    later.take(Step::Set(setting.example)).await.unwrap();
+    assert_eq!(later.read().await, example);
+    assert_eq!(service.audited(&later.cluster, setting.name).await.len(), 1);
+
+    // A permanent setting may refuse a reset, or ignore it.
+    let reset = later.take(Step::Reset).await;
+    assert!(reset.is_ok() || setting.is_permanent, "{reset:?}");
+    assert_eq!(&later.read().await, if setting.is_permanent { &example } else { &default });
+
+    let older_manifest = json!({"replicas": 3, "network": {"podCIDR": POD_CIDR}});
+    given.apply("older", older_manifest.clone()).await.unwrap();
+    given.replace(older_manifest).await.unwrap();
+    assert_eq!(given.read().await, example, "a manifest that never had it changed it");
+}
+
+#[tokio::test]
+async fn manifest_keeps_its_spelling_of_a_setting() {
+    let service = Service::start().await;
+    for setting in Setting::all_annotated() {
+        let key = key_with(&service.sign_up().await, Role::Owner).await;
+        let user = User { service: &service, front: Front::Rest, key, cluster: "shop".into(), setting, terraform_state: Default::default() };
+        let example = setting.parse(setting.example).unwrap();
+        let spelled = example.as_str().map_or(example.clone(), |text| format!(" {text}").into());
+        assert_eq!(user.apply("flux", json!({setting.name: spelled})).await.unwrap()["spec"][setting.name], spelled);
+        assert_eq!(user.read().await, example);
+    }
+    // A setting in the spec has only one spelling, and shows its default too.
+    let key = key_with(&service.sign_up().await, Role::Admin).await;
+    let setting = Setting::public("deletionProtection").unwrap();
+    let user = User { service: &service, front: Front::Rest, key, cluster: "shop".into(), setting, terraform_state: Default::default() };
+    assert_eq!(user.apply("flux", json!({setting.name: false})).await.unwrap()["spec"][setting.name], false);
+}
+
+#[tokio::test]
+async fn retried_creation_records_its_settings_once_and_other_settings_are_refused() {
+    let service = Service::start().await;
+    let api = service.sign_up().await;
+    let body = |is_on: bool| json!({"name": "shop", "settings": {"deletionProtection": is_on}});
+    let first = api.post_once("/v1/clusters", &body(true), "once").await.unwrap();
+    assert_eq!(api.post_once("/v1/clusters", &body(true), "once").await.unwrap()["id"], first["id"]);
+    assert_eq!(api.post_once("/v1/clusters", &body(false), "once").await.unwrap_err().code(), 422);
+    assert_eq!(service.audited("shop", "deletionProtection").await, [json!({"from": null, "to": true})]);
+
+    for settings in [json!({"deletionProtection": false}), json!({"held": true}), json!({"allowedAddresses": ["10.0.0.1"]}), json!([])] {
+        let refused = api.post("/v1/clusters", &json!({"name": "other", "deletionProtection": true, "settings": settings})).await;
+        assert_eq!(refused.unwrap_err().code(), 422, "{settings}");
+    }
+}
+
+#[tokio::test]
+async fn clone_inherits_the_cloned_settings_and_takes_those_that_it_is_given() {
+    let service = Service::start().await;
+    let api = service.sign_up().await;
+    let values = |is_example: fn(&Setting) -> bool| -> Value {
+        let value = |setting: &Setting| setting.parse(if is_example(setting) { setting.example } else { setting.default }).unwrap();
+        Setting::all_public().map(|setting| (setting.name, value(setting))).collect()
+    };
+    let create = async |name: &str, from: Value, settings: Value| {
+        api.post("/v1/clusters", &json!({"name": name, "from": from, "settings": settings})).await?;
+        api.get(&format!("/v1/clusters/{name}/settings")).await
+    };
+    let shop = || json!({"cluster": "shop"});
+    assert_eq!(create("shop", Value::Null, values(|_| true)).await.unwrap(), values(|_| true));
+    assert_eq!(create("plain", shop(), Value::Null).await.unwrap(), values(|setting| setting.is_cloned));
+    assert_eq!(create("given", shop(), values(|setting| setting.is_permanent)).await.unwrap(), values(|setting| setting.is_permanent));
+    assert_eq!(create("all", shop(), values(|_| true)).await.unwrap(), values(|_| true));
+    let refused = create("other", shop(), json!({"additionalPodCIDRs": ["10.64.0.0/16"]})).await.unwrap_err();
+    assert!(refused.to_string().contains("must start with the ranges of the source"), "{refused}");
+}
+
+#[test]
+fn name_and_value_may_have_blanks_and_another_case() {
+    assert_eq!(super::change(" deletionprotection = True "), Ok(("deletionProtection".to_owned(), json!(true))));
+    assert_eq!(super::change("deletionProtection="), Err("deletionProtection must be true or false".to_owned()));
+    assert!(super::reset("held").is_err_and(|error| error.starts_with("held is not one of the settings ")));
+}
