@@ -29,7 +29,7 @@ const LAYERS: &[(u8, &[&str])] = &[
     (1, &["wheelhouse-kinds", "wheelhouse-pki", "wheelhouse-access", "wheelhouse-mvcc", "wheelhouse-etcd-file", "wheelhouse-tenant-types"]),
     (2, &["wheelhouse-runtime", "wheelhouse-client", "wheelhouse-store", "wheelhouse-rocks", "wheelhouse-net", "wheelhouse-streaming"]),
     (3, &["wheelhouse-replication", "wheelhouse-archive", "wheelhouse-etcd", "wheelhouse-controllers", "wheelhouse-tenant-client"]),
-    (3, &["wheelhouse-audit-log"]),
+    (3, &["wheelhouse-audit-log", "wheelhouse-objects"]),
     (
         4,
         &[

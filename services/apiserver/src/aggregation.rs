@@ -31,6 +31,7 @@ use tokio_rustls::TlsConnector;
 use wheelhouse_access::User;
 use wheelhouse_client::Identity;
 use wheelhouse_meta::Status;
+use wheelhouse_objects::resource::Catalogue;
 use wheelhouse_runtime::lenient_eof::lenient_eof;
 use wheelhouse_runtime::tls;
 
@@ -39,7 +40,6 @@ use crate::discovery::extra::{ExtraGroup, ExtraGroups};
 use crate::nodes::reach::{self, ProxyBody, is_fine, no_body, strip_credentials, strip_hop_by_hop};
 use crate::request::Answer;
 use crate::request::path::RequestInfo;
-use crate::resource::Catalogue;
 use crate::respond::Reply;
 use crate::security::derived::Derived;
 use crate::server::{ApiServer, Streaming};

@@ -3,12 +3,12 @@
 use serde_json::{Value, json};
 use wheelhouse_meta::Status;
 use wheelhouse_meta::selector::{FieldSelector, LabelSelector};
+use wheelhouse_objects::resource::Target;
 
 use crate::encode::encode_value;
 use crate::registry::Call;
 use crate::request::media::{self, Media, View};
 use crate::request::{Answer, decode};
-use crate::resource::Target;
 use crate::respond::Reply;
 
 const NAMES: [&str; 3] = ["controller-manager", "etcd-0", "scheduler"];

@@ -58,7 +58,7 @@ pub struct Limits {
     pub header_timeout: Duration,
     /// Memory for request bodies and unread responses.
     pub transit_bytes: usize,
-    /// See [`crate::definition_limit`].
+    /// See [`wheelhouse_objects::definition_limit`].
     pub definition_bytes: usize,
     /// Open client connections.
     pub connections: usize,

@@ -16,6 +16,7 @@ use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use wheelhouse_client::{ResponseBody, Transport, TransportError};
 use wheelhouse_meta::Status;
+use wheelhouse_objects::status::RETRY_AFTER_REFUSAL;
 use wheelhouse_runtime::boxed::{BoxFuture, BoxStream};
 use wheelhouse_runtime::cpu_time::inherit;
 use wheelhouse_runtime::first_bytes;
@@ -26,7 +27,7 @@ use crate::backlog::Backlog;
 use crate::request::media;
 use crate::respond::status_response;
 use crate::security::ConnectionInfo;
-use crate::server::{ApiServer, RETRY_AFTER_REFUSAL};
+use crate::server::ApiServer;
 use crate::watch::bookmarks::Schedule;
 
 /// Bytes that one HTTP/2 stream buffers for a client that does not read; hyper's default is ten times as much.

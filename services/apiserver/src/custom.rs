@@ -26,16 +26,17 @@ use wheelhouse_kinds::apiextensions::customresource::version_order;
 use wheelhouse_kinds::apiextensions::names::Allowance;
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::KeyValue;
+use wheelhouse_objects::resource::{Resource, Route};
+use wheelhouse_objects::stored;
 use wheelhouse_schema::Minor;
 
+use crate::discovery;
 use crate::discovery::Listed;
 use crate::discovery::aggregated::Resources;
 use crate::registry::Call;
 use crate::request::Answer;
 use crate::request::path::RequestInfo;
-use crate::resource::{Resource, Route};
 use crate::security::derived::Derived;
-use crate::{discovery, stored};
 pub use cache::Cache;
 use definition::{Definition, ServedVersion, Stored};
 pub use verbatim::Verbatim;
@@ -51,7 +52,7 @@ pub struct CustomResources {
 }
 
 impl Derived for CustomResources {
-    const PREFIX: &'static str = "/registry/apiextensions.k8s.io/customresourcedefinitions/";
+    const PREFIX: &'static str = wheelhouse_objects::definition::PREFIX;
 
     fn put(&mut self, key: &str, object: Option<Value>) {
         match object {
@@ -100,11 +101,6 @@ impl CustomResources {
 
     fn definition(&self, group: &str, plural: &str) -> Option<&Definition> {
         self.definitions.get(format!("{plural}.{group}").as_str())?.definition(self.minor, &self.cache, &self.names)
-    }
-
-    /// Where the definition of a resource lies in the store.
-    pub fn definition_key(plural: &str, group: &str) -> Bytes {
-        format!("{}{plural}.{group}", Self::PREFIX).into()
     }
 
     pub fn find(&self, group: &str, version: &str, plural: &str) -> Option<&Arc<Resource>> {

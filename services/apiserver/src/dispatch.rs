@@ -3,15 +3,15 @@
 use http::Method;
 use wheelhouse_kinds::Action;
 use wheelhouse_meta::Status;
+use wheelhouse_objects::definition;
+use wheelhouse_objects::resource::Target;
 
 use crate::connect;
-use crate::custom::CustomResources;
 use crate::list::options::ListOptions;
 use crate::list::{Scope, list};
 use crate::registry::admission::Admitted;
 use crate::registry::{Call, collection, create, delete, get, patch, scale, update};
 use crate::request::{Answer, media};
-use crate::resource::Target;
 use crate::respond::Reply;
 use crate::subresources::{binding, eviction};
 use crate::watch::bookmarks::Schedule;
@@ -94,7 +94,7 @@ async fn start_watch(call: &Call<'_>) -> Answer<Reply> {
     let entry = &call.resource().entry;
     let sent = call.server.metrics.watch_events(entry.group, entry.version, call.resource().info().plural);
     let info = call.resource().info();
-    let definition = call.resource().kind().is_custom().then(|| CustomResources::definition_key(info.plural, info.group));
+    let definition = call.resource().kind().is_custom().then(|| definition::key(info.plural, info.group));
     let is_in_process = call.streaming.is_none_or(|streaming| streaming.is_in_process);
     let accepts_gzip = !is_websocket && crate::compress::accepts_gzip(call.headers);
     let cx = WatchContext { server: call.server, sent, definition, is_in_process, accepts_gzip, bookmarks };

@@ -10,15 +10,16 @@ use bytes::Bytes;
 use serde_json::{Value, json};
 use wheelhouse_base::{Revision, Timestamp};
 use wheelhouse_meta::Status;
+use wheelhouse_objects::repair::Verified;
+use wheelhouse_objects::resource::Resource;
+use wheelhouse_objects::stored;
 use wheelhouse_schema::{catalog, protobuf};
 
 use crate::custom::{Verbatim, inputs};
-use crate::repair::Verified;
 use crate::request::Answer;
 use crate::request::media::{Encoding, Media, View};
 use crate::request::query::Query;
-use crate::resource::Resource;
-use crate::{row_input, stored};
+use crate::row_input;
 
 /// How much of the object a table's row carries (`includeObject`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]

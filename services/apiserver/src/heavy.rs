@@ -5,6 +5,8 @@ pub mod write;
 use http::{HeaderMap, Response};
 use wheelhouse_mvcc::Snapshot;
 use wheelhouse_mvcc::command::prefix_end;
+use wheelhouse_objects::definition;
+use wheelhouse_objects::resource::{Catalogue, Resource};
 use wheelhouse_runtime::cpu::{CpuShare, HEAVY_BYTES};
 
 use crate::body::Body;
@@ -12,7 +14,6 @@ use crate::custom::CustomResources;
 use crate::nodes::accept;
 use crate::request::path::RequestInfo;
 use crate::request::query::Query;
-use crate::resource::{Catalogue, Resource};
 use crate::server::ApiServer;
 use crate::storage::Storage;
 use crate::{conversion, health};
@@ -20,7 +21,6 @@ use crate::{conversion, health};
 /// The [`reason`] of a request to a group and version that is not built in.
 pub const CUSTOM_RESOURCE: &str = "custom_resource";
 
-const DEFINITIONS_PREFIX: &[u8] = b"/registry/apiextensions.k8s.io/customresourcedefinitions/";
 pub const MUTATING_BINDINGS: &[u8] = b"/registry/admissionregistration.k8s.io/mutatingadmissionpolicybindings/";
 pub const VALIDATING_BINDINGS: &[u8] = b"/registry/admissionregistration.k8s.io/validatingadmissionpolicybindings/";
 
@@ -81,7 +81,7 @@ fn names_large_object(resource: &Resource, info: &RequestInfo, storage: &Storage
 
 /// Whether the cluster has any CustomResourceDefinition.
 pub fn has_definitions(snapshot: &Snapshot) -> bool {
-    has_any(snapshot, DEFINITIONS_PREFIX)
+    has_any(snapshot, definition::PREFIX.as_bytes())
 }
 
 /// Runs an admission phase, in a slot if the cluster has a binding under `bindings_prefix`: a policy's CEL may compute for a second.

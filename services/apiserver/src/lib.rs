@@ -29,7 +29,6 @@ mod connect;
 pub mod connection;
 mod conversion;
 mod custom;
-pub mod definition_limit;
 mod discovery;
 mod dispatch;
 pub mod downloads;
@@ -37,7 +36,6 @@ mod encode;
 pub mod etcd_snapshot;
 mod feed;
 mod flow;
-pub mod frozen;
 mod health;
 mod heavy;
 mod held;
@@ -49,13 +47,10 @@ mod list;
 mod metrics;
 pub mod nodes;
 mod nonresource;
-mod partial;
 mod pods_by_node;
 mod quota;
 mod registry;
-mod repair;
 mod request;
-pub mod resource;
 mod respond;
 mod reviews;
 mod row_input;
@@ -63,7 +58,6 @@ pub mod scrape;
 pub mod security;
 pub mod server;
 mod storage;
-pub mod stored;
 mod subresources;
 mod transit;
 mod unstored;
@@ -85,19 +79,21 @@ pub mod parsers {
 /// Compares each shortcut with its general path, for `tests/fuzz`.
 #[doc(hidden)]
 pub mod shortcuts {
+    pub use wheelhouse_objects::partial::compare as partial;
+    pub use wheelhouse_objects::repair::{check, compare as intact};
+    pub use wheelhouse_objects::stored::json::compare as json;
+
     pub use crate::custom::verbatim::compare as verbatim;
     pub use crate::list::labels::compare as labels;
     pub use crate::list::literal::compare as literals;
-    pub use crate::partial::compare as partial;
-    pub use crate::repair::{check, compare as intact};
     pub use crate::row_input::compare as row;
-    pub use crate::stored::json::compare as json;
 }
 
 pub use config::{Config, Limits, NodeNetwork, PublicAddress};
 pub use connection::{ClusterExecutor, InProcess, Origin, serve_connection};
 pub use nodes::{NodeAccess, Peers};
-pub use resource::Catalogue;
 pub use security::{AuditLog, AuditSink, ConnectionInfo, Credentials, Security, audit_log};
 pub use server::{ApiServer, Shared};
 pub use wheelhouse_kinds::framework::service_network::ServiceNetwork;
+pub use wheelhouse_objects::resource::Catalogue;
+pub use wheelhouse_objects::{definition_limit, frozen, resource, stored};

@@ -95,10 +95,10 @@ mod tests {
     use rand::{RngExt, SeedableRng};
     use serde_json::json;
     use wheelhouse_mvcc::{Command, State, Txn};
+    use wheelhouse_objects::stored;
     use wheelhouse_store::MemoryStore;
 
     use super::*;
-    use crate::stored;
 
     #[tokio::test]
     async fn candidates_of_any_earlier_state_are_the_pods_that_a_scan_finds() {

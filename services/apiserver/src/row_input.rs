@@ -2,12 +2,12 @@
 
 use serde_json::Value;
 use wheelhouse_base::{Revision, Timestamp};
+use wheelhouse_objects::resource::Resource;
+use wheelhouse_objects::{repair, stored};
 use wheelhouse_schema::scan::Scanner;
 use wheelhouse_schema::{Schema, Struct};
 
 use crate::encode::{Item, read};
-use crate::resource::Resource;
-use crate::{repair, stored};
 
 /// The fields of a struct that a kind's columns may read.
 enum Shown {
@@ -175,11 +175,11 @@ mod tests {
     use proptest::prelude::*;
     use serde_json::json;
     use wheelhouse_kinds::registry::{Profile, Registry};
+    use wheelhouse_objects::resource::Catalogue;
     use wheelhouse_schema::sample::Sampler;
     use wheelhouse_schema::{FieldValidation, decode_value};
 
     use super::*;
-    use crate::resource::Catalogue;
 
     static CATALOGUE: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::new(Registry::new(Profile::Tenant)));
 

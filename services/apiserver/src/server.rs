@@ -32,6 +32,11 @@ use wheelhouse_kinds::registry::{Profile, Registry};
 use wheelhouse_meta::Status;
 use wheelhouse_meta::duration::GoDuration;
 use wheelhouse_mvcc::Fence;
+use wheelhouse_objects::definition_limit::DefinitionLimit;
+use wheelhouse_objects::frozen;
+use wheelhouse_objects::resource::{Catalogue, Resource};
+use wheelhouse_objects::status::RETRY_AFTER_REFUSAL;
+use wheelhouse_objects::version::{Refusals, Served, Unreadable};
 use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::boxed::BoxFuture;
 use wheelhouse_runtime::budget::Account;
@@ -49,7 +54,6 @@ use crate::config::Config;
 use crate::connection::Origin;
 use crate::conversion;
 use crate::custom::{self, CustomResources};
-use crate::definition_limit::DefinitionLimit;
 use crate::discovery::Documents;
 use crate::discovery::extra::{ExtraGroup, ExtraGroups, METRICS_GROUP, metrics_versions};
 use crate::flow::node_load::NodeLoad;
@@ -63,21 +67,17 @@ use crate::registry::turns::Turns;
 use crate::registry::{Call, heartbeats};
 use crate::request::Answer;
 use crate::request::media;
-use crate::request::path::{RequestInfo, is_mutating};
+use crate::request::path::{RequestInfo, is_below, is_mutating};
 use crate::request::query::Query;
-use crate::resource::{Catalogue, Resource};
 use crate::respond::{Reply, status_response};
 use crate::security::derived::View;
 use crate::security::{self, AuditTrail, Exchange, Members, Security, Unanswered};
 use crate::storage::Storage;
-use crate::version::{self, Refusals, Served, Unreadable};
+use crate::version;
 use crate::watch::bookmarks::Schedule;
 use crate::watch::cache::EventCache;
 use crate::webhooks::Webhooks;
-use crate::{backup, dispatch, frozen, health, heavy, json_layout, nonresource, transit};
-
-/// Seconds after which a refused client should try again; upstream's value.
-pub(crate) const RETRY_AFTER_REFUSAL: u32 = 1;
+use crate::{backup, dispatch, health, heavy, json_layout, nonresource, transit};
 
 /// A list weighs a seat for so many bytes, and never more than so many seats.
 const BYTES_PER_SEAT: usize = 100_000;
@@ -131,7 +131,7 @@ impl Shared {
     /// The stored kinds that `to` has and `from` lacks.
     pub(crate) fn kinds_added(&self, from: Minor, to: Minor) -> Vec<&Resource> {
         let from = self.catalogue_of(from);
-        self.catalogue_of(to).stored_kinds().filter(|new| from.stored(new.info().group, new.info().plural).is_none()).collect()
+        self.catalogue_of(to).stored_kinds().map(Arc::as_ref).filter(|new| from.stored(new.info().group, new.info().plural).is_none()).collect()
     }
 }
 
@@ -141,7 +141,7 @@ pub struct ApiServer {
     pub catalogue: Arc<Catalogue>,
     pub(crate) shared: Arc<Shared>,
     served: Served,
-    pub(crate) refusals: Refusals,
+    pub(crate) refusals: Arc<Refusals>,
     pub(crate) storage: Storage,
     pub(crate) security: Security,
     custom: View<CustomResources>,
@@ -203,7 +203,7 @@ impl ApiServer {
             custom: View::starting_from(CustomResources::new(Arc::clone(&shared.custom))),
             shared,
             served: Served::default(),
-            refusals: Refusals::default(),
+            refusals: Refusals::new(Arc::clone(&store), Arc::clone(&clock)),
             storage: Storage::new(store),
             security,
             webhooks: View::new(),
@@ -523,7 +523,7 @@ impl ApiServer {
     async fn answer_unless_frozen(self: &Arc<Self>, incoming: &Incoming<'_>, body: &mut Option<ProxyBody>) -> Answer<Reply> {
         let info = incoming.info;
         incoming.minor?;
-        let is_exempt = frozen::is_exempt(&info.path);
+        let is_exempt = is_served_frozen(&info.path);
         let check = || if is_exempt { Ok(()) } else { frozen::check(&self.storage.local()) };
         // Liveness is public, and the policy that says so may be missing from a frozen state.
         let liveness = health::Endpoint::of(&info.path).filter(health::Endpoint::is_liveness);
@@ -720,7 +720,8 @@ impl ApiServer {
 
     /// The user that the request acts as.
     fn impersonate(&self, incoming: &Incoming<'_>, user: User) -> Answer<User> {
-        let impersonated = self.security.impersonate_counted(&incoming.info.attributes(&user), &incoming.parts.headers, &self.metrics, incoming.trail)?;
+        let impersonated =
+            self.security.impersonate_counted(&incoming.info.attributes(&user), &incoming.parts.headers, &self.metrics, incoming.trail)?;
         Ok(match impersonated {
             Some(impersonated) => {
                 incoming.trail.impersonated(&impersonated);
@@ -908,4 +909,9 @@ async fn drain_body(parts: &request::Parts, body: ProxyBody) {
 
 fn panic_text(panic: &(dyn std::any::Any + Send)) -> &str {
     panic.downcast_ref::<&str>().copied().or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("")
+}
+
+/// Whether a frozen cluster serves this path. An import freezes the cluster and then sends its objects.
+fn is_served_frozen(path: &str) -> bool {
+    is_below(path, "/wheelhouse/import") || audit::is_host_route(path)
 }

@@ -1,4 +1,4 @@
-//! The store as the API server uses it: reads of the three consistencies, and one place where store errors become Statuses.
+//! The store as the API server uses it: reads of the three consistencies, and commits.
 //!
 //! ```text
 //! resourceVersion unset   barrier        everything acknowledged before the read
@@ -10,6 +10,7 @@
 //! Pages of a limited list read one revision. The snapshot of a list that was cut is remembered for a while, so that its later pages cost
 //! nothing; another replica, or this one after it forgot, reads history instead. [`pins`] bounds what such snapshots keep in memory.
 
+mod freezes;
 mod pins;
 mod unknown_outcome;
 
@@ -23,15 +24,17 @@ use wheelhouse_base::Revision;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::gvk::GroupResource;
 use wheelhouse_mvcc::{Command, Fence, Footprint, KeyValue, Outcome, Snapshot, Txn, TxnOutcome};
+use wheelhouse_objects::frozen;
+use wheelhouse_objects::repair::Verified;
+use wheelhouse_objects::status::{read_status, txn_outcome};
 use wheelhouse_runtime::budget::Account;
 use wheelhouse_runtime::cpu::CpuShare;
-use wheelhouse_store::{CommitError, ReadError, Store};
+use wheelhouse_store::{CommitError, Store};
 
-use crate::frozen::{self, Freezes};
 use crate::list::ListCache;
-use crate::repair::Verified;
 use crate::request::Answer;
 
+pub use freezes::Freezes;
 pub use pins::Pinned;
 use pins::Pins;
 pub use unknown_outcome::Receipt;
@@ -47,9 +50,6 @@ const REMEMBERED_FOR: Duration = Duration::from_secs(5 * 60);
 
 /// How exactly the ages of revisions are known.
 const AGE_STEP: Duration = Duration::from_secs(20);
-
-/// Seconds after which a client should try again when the cluster has no leader.
-const RETRY_WITHOUT_LEADER: u32 = 1;
 
 pub struct Storage {
     store: Arc<dyn Store>,
@@ -115,11 +115,7 @@ impl Storage {
     }
 
     pub async fn at_least(&self, revision: Revision) -> Answer<Snapshot> {
-        match self.store.wait_for(revision, CATCH_UP).await {
-            Ok(snapshot) => unfrozen(snapshot),
-            Err(ReadError::Behind { requested, current }) => Err(Status::resource_version_too_large(requested, current).into()),
-            Err(error) => Err(read_status(&error).into()),
-        }
+        unfrozen(self.store.wait_for(revision, CATCH_UP).await.map_err(|error| read_status(&error))?)
     }
 
     /// Holds `value`, which keeps records of the snapshot with this `footprint` alive, for as long as [`pins`] allows. Without a footprint its
@@ -195,19 +191,6 @@ fn unfrozen(snapshot: Snapshot) -> Answer<Snapshot> {
     frozen::check(&snapshot).map(|()| snapshot)
 }
 
-pub(crate) fn txn_outcome(committed: Result<Outcome, CommitError>, resource: &GroupResource) -> Answer<TxnOutcome> {
-    match committed {
-        Ok(Outcome::Txn(outcome)) => Ok(outcome),
-        Ok(Outcome::Fenced { term }) => {
-            let why = format!("write from a deposed leader was rejected; the term is now {term}");
-            Err(Status::conflict(resource, "", why).into())
-        }
-        Ok(Outcome::Failed(refusal)) => Err(Status::internal_error(refusal).into()),
-        Ok(_) => Err(Status::internal_error("unexpected response from the store to a transaction").into()),
-        Err(error) => Err(commit_status(&error, resource).into()),
-    }
-}
-
 /// Which revision was there when, oldest first: a mark for each [`AGE_STEP`] in which somebody listed in pages. A replica that has just started, or whose
 /// clients do not page, takes revisions for younger than they are.
 #[derive(Default)]
@@ -274,57 +257,9 @@ pub fn bytes_of(records: &[Arc<KeyValue>]) -> usize {
     records.iter().map(|record| wheelhouse_mvcc::record_bytes(record) as usize).sum()
 }
 
-pub(crate) fn with_retry(mut status: Status, seconds: u32) -> Status {
-    status.details.get_or_insert_default().retry_after_seconds = seconds;
-    status
-}
-
-pub(crate) fn read_status(error: &ReadError) -> Status {
-    match error {
-        ReadError::Unavailable | ReadError::Stopped => with_retry(Status::service_unavailable(error.to_string()), RETRY_WITHOUT_LEADER),
-        ReadError::Behind { requested, current } => Status::resource_version_too_large(*requested, *current),
-    }
-}
-
-/// Whether the store refused a commit for what it writes, as it does when it is out of space. A delete may still succeed.
-pub fn is_refusal(status: &Status) -> bool {
-    matches!(status.code, 413 | 500 | 503) && status.retry_after_seconds().is_none()
-}
-
-/// The one table from a failed commit to the wire. Only an unknown outcome is a timeout: every other one certainly did not happen.
-fn commit_status(error: &CommitError, resource: &GroupResource) -> Status {
-    match error {
-        CommitError::Unavailable | CommitError::Stopped => with_retry(Status::service_unavailable(error.to_string()), RETRY_WITHOUT_LEADER),
-        CommitError::NotLeader => Status::conflict(resource, "", error),
-        CommitError::Unknown(_) => Status::timeout("request did not complete within the allotted timeout", 0),
-        CommitError::Overloaded => Status::too_many_requests(error.to_string(), RETRY_WITHOUT_LEADER),
-        CommitError::DiskFull => Status::service_unavailable(error.to_string()),
-        CommitError::QuotaExceeded => Status::internal_error(error),
-        CommitError::TooLarge { limit, .. } => Status::request_entity_too_large(format!("limit is {limit}")),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn only_an_unknown_outcome_is_a_timeout() {
-        let pods = GroupResource::new("", "pods");
-        let cases = [
-            (CommitError::Unavailable, 503, Some(1)),
-            (CommitError::Stopped, 503, Some(1)),
-            (CommitError::NotLeader, 409, None),
-            (CommitError::Unknown("lost"), 504, None),
-            (CommitError::Overloaded, 429, Some(1)),
-            (CommitError::DiskFull, 503, None),
-            (CommitError::TooLarge { size: 9, limit: 8 }, 413, None),
-        ];
-        for (error, code, retry) in cases {
-            let status = commit_status(&error, &pods);
-            assert_eq!((status.code, status.retry_after_seconds()), (code, retry), "{error}");
-        }
-    }
 
     #[test]
     fn a_list_expires_however_much_history_there_is() {

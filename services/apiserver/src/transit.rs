@@ -8,12 +8,12 @@ use http::{HeaderMap, Method, request};
 use http_body_util::BodyExt;
 use wheelhouse_base::limits::MAX_REQUEST_BYTES;
 use wheelhouse_meta::Status;
+pub use wheelhouse_objects::budget::{charge_records, too_many_requests};
 use wheelhouse_runtime::budget::{Account, Charge, Exhausted};
 
 use crate::body::Body;
 use crate::nodes::reach::ProxyBody;
 use crate::request::Answer;
-use crate::server::RETRY_AFTER_REFUSAL;
 
 /// A write holds its body as bytes and as several decoded trees.
 const DECODED_FACTOR: usize = 8;
@@ -23,10 +23,6 @@ const WRITE_BYTES: usize = 4 * 1024;
 
 /// Reserved for a list that is sent in pieces: the pieces that were read ahead, the largest object, and the state of gzip.
 const STREAMED_LIST_BYTES: usize = 2 << 20;
-
-pub fn too_many_requests(error: Exhausted) -> Box<Status> {
-    Status::too_many_requests(format!("{error}; try again later"), RETRY_AFTER_REFUSAL).into()
-}
 
 /// Reads a request body of at most 3 MiB. The charge grows as the bytes arrive, and must be kept until the request is answered.
 pub async fn read_body(parts: &request::Parts, body: &mut Option<ProxyBody>, account: &Account) -> Answer<(Bytes, Option<Charge>)> {
@@ -59,12 +55,6 @@ pub async fn read_body(parts: &request::Parts, body: &mut Option<ProxyBody>, acc
         }
     }
     Ok((bytes.into(), Some(charge.map_err(too_many_requests)?)))
-}
-
-/// Charges objects that only a response holds: deleted or converted ones, or those of an earlier revision. They exist already, so they cannot be
-/// refused, but later requests can. At most half the budget is charged, so that a list of any size can still be sent.
-pub fn charge_records(bytes: usize, account: &Account) -> Charge {
-    account.charge(bytes.min(account.limit() / 2))
 }
 
 pub fn content_length(headers: &HeaderMap) -> Option<u64> {

@@ -19,9 +19,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use wheelhouse_mvcc::{Command, KeyRange, Outcome, Snapshot, Txn};
+use wheelhouse_objects::frozen;
 use wheelhouse_store::{CommitError, Store};
-
-use crate::frozen;
 
 /// The non-resource URL of the history.
 pub const PATH: &str = "/wheelhouse/usage";

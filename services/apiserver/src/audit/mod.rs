@@ -28,14 +28,14 @@ use wheelhouse_access::admission::node_groups;
 use wheelhouse_access::audit::{EventStage, Level, OPERATOR, Policy, Verdict};
 use wheelhouse_base::{Clock, Timestamp};
 use wheelhouse_meta::Status;
+use wheelhouse_objects::status::{RETRY_AFTER_REFUSAL, unavailable};
 use wheelhouse_store::Store;
 
 use crate::health;
 use crate::request::Answer;
 use crate::request::path::RequestInfo;
 use crate::security::{AuditTrail, Exchange, Seen};
-use crate::server::{ApiServer, RETRY_AFTER_REFUSAL};
-use crate::storage::with_retry;
+use crate::server::ApiServer;
 
 pub(crate) use event::plain_line;
 pub use host_routes::{HOST_PREFIX, HostRequest, HostRoutes};
@@ -173,7 +173,7 @@ impl Auditor {
         let is_exempt = trail.peer().is_none() || trail.seen().user.as_ref().is_some_and(keeps_cluster_running);
         if recorder.room() == Room::Full && !is_exempt && self.settings.read().strict {
             let why = "the audit log is full, and the cluster's audit policy is strict; try again later";
-            return Err(with_retry(Status::service_unavailable(why), RETRY_AFTER_REFUSAL).into());
+            return Err(unavailable(why).into());
         }
         Ok(())
     }

@@ -31,14 +31,15 @@ use serde::Serialize;
 use wheelhouse_access::{Attributes, Target, User};
 use wheelhouse_base::{Moment, Point};
 use wheelhouse_meta::{Reason, Status};
+use wheelhouse_objects::resource::Catalogue;
+use wheelhouse_objects::status::unavailable;
 
 use crate::nonresource::page_not_found;
 use crate::request::query::Query;
 use crate::request::{Answer, media};
-use crate::resource::Catalogue;
 use crate::respond::Reply;
 use crate::security::AuditTrail;
-use crate::server::{ApiServer, RETRY_AFTER_REFUSAL};
+use crate::server::ApiServer;
 
 pub use source::{BackupStatus, Past, RecallError, Recalled, Visit};
 
@@ -120,7 +121,7 @@ impl From<RecallError> for Box<Status> {
     fn from(error: RecallError) -> Self {
         Box::new(match error {
             RecallError::Unreachable(message) => Status::failure(422, Reason::Invalid, message, None),
-            RecallError::Unavailable(message) => crate::storage::with_retry(Status::service_unavailable(message), RETRY_AFTER_REFUSAL),
+            RecallError::Unavailable(message) => unavailable(message),
             RecallError::TooLarge(message) => Status::request_entity_too_large(message),
         })
     }

@@ -4,9 +4,9 @@ use std::collections::HashMap;
 
 use serde_json::Value;
 use wheelhouse_kinds::backup::Rank;
+use wheelhouse_objects::stored::{Meta, metadata_json};
 
 use super::state::Stored;
-use crate::stored::{Meta, metadata_json};
 
 /// Bounds the work for cycles and very long chains of owners. A restore adds a reference to a later object in a second pass.
 const MAX_OWNER_DEPTH: usize = 16;

@@ -132,9 +132,9 @@ fn resolve<'t>(term: &str, types: &'t Types) -> Vec<&'t Arc<ObjectType>> {
 #[cfg(test)]
 mod tests {
     use wheelhouse_kinds::registry::{Profile, Registry};
+    use wheelhouse_objects::resource::Catalogue;
 
     use super::*;
-    use crate::resource::Catalogue;
 
     #[test]
     fn kinds_resolve_as_in_kubectl() {

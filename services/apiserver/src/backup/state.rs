@@ -8,17 +8,16 @@ use serde_json::Value;
 use wheelhouse_base::{Moment, Point};
 use wheelhouse_kinds::backup::Meaning;
 use wheelhouse_mvcc::{KeyValue, Snapshot};
+use wheelhouse_objects::{definition, repair, stored, version};
 use wheelhouse_runtime::budget::{Account, Charge};
 
 use super::selection::Selection;
 use super::types::{ObjectType, Types};
 use super::{RecallError, Recalled};
-use crate::custom::CustomResources;
 use crate::etcd_snapshot::is_credential;
 use crate::request::Answer;
-use crate::security::Derived;
 use crate::server::ApiServer;
-use crate::{repair, stored, transit, version};
+use crate::transit;
 
 /// What a request holds for each object besides its record: a place in a list, and its uid and owners while the list is sorted.
 const BYTES_PER_OBJECT: usize = 256;
@@ -48,7 +47,7 @@ impl State {
         let past = server.past().ok_or_else(disabled)?;
         let builtin = Types::builtin(server.catalogue()?);
         let record = [Bytes::from_static(version::KEY.as_bytes())];
-        let definitions = selection.needs_definitions(&builtin).then(|| Bytes::from_static(CustomResources::PREFIX.as_bytes()));
+        let definitions = selection.needs_definitions(&builtin).then(|| Bytes::from_static(definition::PREFIX.as_bytes()));
         let prefixes = |types: &Types| -> BTreeSet<Bytes> {
             selection
                 .ranges(types)
@@ -138,7 +137,7 @@ impl Stored {
     }
 
     pub fn meaning(&self) -> Meaning {
-        self.of.backup.meaning_of(&serde_json::from_slice(&stored::metadata_json(&self.record.value, 0)).unwrap_or_default())
+        stored::meaning(&self.of.backup, &self.record.value)
     }
 
     fn is_credential(&self) -> bool {

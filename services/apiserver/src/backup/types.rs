@@ -5,15 +5,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use serde::Deserialize;
 use wheelhouse_kinds::KindInfo;
 use wheelhouse_kinds::backup::{self, Backup, Rank};
 use wheelhouse_mvcc::{KeyRange, Snapshot};
-
-use crate::custom::CustomResources;
-use crate::resource::{Catalogue, ROOT, Resource, api_version};
-use crate::security::Derived;
-use crate::stored;
+use wheelhouse_objects::definition::{self, Definition};
+use wheelhouse_objects::resource::{Catalogue, ROOT, Resource, api_version};
 
 /// A stored kind.
 pub struct ObjectType {
@@ -78,13 +74,11 @@ impl ObjectType {
         }
     }
 
-    /// Reads a stored CustomResourceDefinition and skips its schemas.
-    fn custom(definition: &[u8]) -> Option<Self> {
-        let mut json = Vec::new();
-        stored::push_item(&mut json, 0, definition);
-        let Spec { group, scope, names, versions } = serde_json::from_slice::<Definition>(&json).ok()?.spec;
+    fn custom(definition: Definition) -> Option<Self> {
+        let api_version = api_version(&definition.group, definition.storage_version()?);
+        let Definition { group, scope, names, versions } = definition;
         Some(Self {
-            api_version: api_version(&group, &versions.iter().find(|version| version.storage)?.name),
+            api_version,
             namespaced: scope == "Namespaced",
             prefix: format!("{ROOT}{group}/{}/", names.plural),
             builtin: None,
@@ -105,15 +99,14 @@ pub struct Types(BTreeMap<String, Arc<ObjectType>>);
 
 impl Types {
     pub fn builtin(catalogue: &Catalogue) -> Self {
-        let stored = catalogue.resources().iter().filter(|resource| resource.is_stored() && resource.other_version().is_none());
-        Self(stored.map(|resource| (resource.key_prefix(""), Arc::new(ObjectType::builtin(resource, catalogue)))).collect())
+        Self(catalogue.stored_kinds().map(|resource| (resource.key_prefix(""), Arc::new(ObjectType::builtin(resource, catalogue)))).collect())
     }
 
     /// Adds the kinds that `state` defines. A kind that is already known stays as it is.
     #[must_use]
     pub fn with_definitions(mut self, state: &Snapshot) -> Self {
-        let definitions = state.records(&KeyRange::prefix(CustomResources::PREFIX));
-        for custom in definitions.filter_map(|record| ObjectType::custom(&record.value)) {
+        let definitions = state.records(&KeyRange::prefix(definition::PREFIX));
+        for custom in definitions.filter_map(|record| ObjectType::custom(Definition::parse(&record.value)?)) {
             self.0.entry(custom.prefix.clone()).or_insert_with(|| Arc::new(custom));
         }
         self
@@ -133,7 +126,7 @@ impl Types {
 
     /// The kind whose objects define the custom kinds.
     pub fn definitions(&self) -> Option<&Arc<ObjectType>> {
-        self.0.get(CustomResources::PREFIX)
+        self.0.get(definition::PREFIX)
     }
 
     /// The kind that an owner reference names.
@@ -141,34 +134,4 @@ impl Types {
         let group = api_version.split_once('/').map_or("", |(group, _)| group);
         self.iter().find(|known| known.kind == kind && known.group == group)
     }
-}
-
-#[derive(Deserialize)]
-struct Definition {
-    spec: Spec,
-}
-
-#[derive(Deserialize)]
-struct Spec {
-    group: String,
-    scope: String,
-    names: Names,
-    versions: Vec<Version>,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Names {
-    kind: String,
-    plural: String,
-    singular: Option<String>,
-    short_names: Option<Vec<String>>,
-    categories: Option<Vec<String>>,
-}
-
-#[derive(Deserialize)]
-struct Version {
-    name: String,
-    #[serde(default)]
-    storage: bool,
 }

@@ -156,10 +156,12 @@ fn endpoint(server: &ApiServer, snapshot: &Snapshot, namespace: &str, name: &str
     let end = wheelhouse_mvcc::command::prefix_end(prefix.as_bytes());
     let mut ready = Vec::new();
     for record in snapshot.range(prefix.as_bytes(), Some(&end)) {
-        if crate::stored::labels(&record.value).get("kubernetes.io/service-name").is_none_or(|of| of != name) {
+        if wheelhouse_objects::stored::labels(&record.value).get("kubernetes.io/service-name").is_none_or(|of| of != name) {
             continue;
         }
-        let Ok(slice) = crate::stored::decode(&record.value, &slices.stored_api_version, "EndpointSlice", record.mod_revision) else { continue };
+        let Ok(slice) = wheelhouse_objects::stored::decode(&record.value, &slices.stored_api_version, "EndpointSlice", record.mod_revision) else {
+            continue;
+        };
         ready.extend(addresses_of(&slice, port));
     }
     if ready.is_empty() {

@@ -24,13 +24,13 @@ use wheelhouse_kinds::apiextensions::customresource::conversion::{Webhook, faile
 use wheelhouse_meta::Status;
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::{Event, KeyRange, KeyValue, Snapshot};
+use wheelhouse_objects::resource::Resource;
+use wheelhouse_objects::stored;
 use wheelhouse_schema::{Wording, prune};
 
 use crate::request::{Answer, decode};
-use crate::resource::Resource;
 use crate::server::ApiServer;
 use crate::storage::Records;
-use crate::stored;
 use crate::webhooks::call;
 
 pub use cache::Cache;
@@ -136,7 +136,7 @@ fn is_served_version(resource: &Resource, record: &KeyValue) -> bool {
 
 /// A stored object with its defaults, in the version that it lies in. What is sent carries no resource version.
 fn completed(resource: &Resource, record: &KeyValue) -> Answer<Value> {
-    let value = crate::repair::readable(resource, &record.value)?.value;
+    let value = wheelhouse_objects::repair::readable(resource, &record.value)?.value;
     let object = stored::decode(&value, &resource.stored_api_version, resource.info().kind, 0);
     let mut object = object.map_err(Status::internal_error)?;
     resource.kind().complete(&mut object);

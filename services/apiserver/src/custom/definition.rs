@@ -14,14 +14,14 @@ use serde_json::{Map, Value, json};
 use wheelhouse_kinds::apiextensions::customresource::{VersionSchema, entries_in};
 use wheelhouse_kinds::apiextensions::names::Allowance;
 use wheelhouse_kinds::registry::Entry;
+use wheelhouse_objects::resource::Resource;
+use wheelhouse_objects::stored;
 use wheelhouse_schema::Minor;
 
 use super::cache::Cache;
 use super::inputs;
 use super::openapi::Description;
 use crate::discovery::digest;
-use crate::resource::Resource;
-use crate::stored;
 
 /// One revision of a definition. Creating it parses nothing.
 pub struct Stored {

@@ -4,11 +4,11 @@
 //! it can read: `status.conditions` for `.status.conditions[?(@.type=="Ready")].status`.
 
 use serde_json::{Map, Value};
+use wheelhouse_objects::resource::Resource;
 use wheelhouse_schema::scan::Scanner;
 
 use super::Verbatim;
 use super::verbatim::Member;
-use crate::resource::Resource;
 
 /// Each member of an object is compared with each field, and a tenant chooses both numbers.
 const MAX_PATHS: usize = 32;
@@ -93,6 +93,7 @@ mod tests {
     use proptest::prelude::*;
     use serde_json::json;
     use wheelhouse_base::Timestamp;
+    use wheelhouse_objects::stored;
     use wheelhouse_schema::sample::Sampler;
 
     use super::*;
@@ -100,7 +101,6 @@ mod tests {
     use crate::encode::{Item, read};
     use crate::list::literal::Literal;
     use crate::security::derived::Derived;
-    use crate::stored;
 
     fn resource(columns: &[String], selectable: &str) -> Arc<Resource> {
         let open = |properties: Value| json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true, "properties": properties});

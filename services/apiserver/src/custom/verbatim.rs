@@ -7,12 +7,12 @@ use std::cell::LazyCell;
 
 use serde_json::Value;
 use wheelhouse_base::Revision;
+use wheelhouse_objects::resource::Resource;
+use wheelhouse_objects::stored;
 use wheelhouse_schema::scan::Scanner;
 use wheelhouse_schema::{Scalar, Schema, Struct};
 
 use crate::list::literal;
-use crate::resource::Resource;
-use crate::stored;
 
 /// A name without escapes, and the JSON of its value.
 pub(super) type Member<'a> = (&'a [u8], &'a [u8]);

@@ -8,10 +8,10 @@ use serde_json::Value;
 use serde_json::value::{RawValue, to_raw_value};
 use wheelhouse_kinds::Verb;
 use wheelhouse_kinds::registry::Entry;
+use wheelhouse_objects::resource::Catalogue;
 
 use super::extra::aggregate;
 use super::order::Listed;
-use crate::resource::Catalogue;
 
 /// The resources of one group and version.
 pub enum Resources<'a> {

@@ -4,11 +4,11 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use wheelhouse_kinds::Subresource;
 use wheelhouse_kinds::registry::Entry;
+use wheelhouse_objects::resource::Catalogue;
 
 use super::order::Listed;
 use super::storage_version_hash;
 use crate::config::{API_ADDRESS, API_PORT};
-use crate::resource::Catalogue;
 
 /// The documents that are the same in every cluster, with their paths.
 pub fn documents(catalogue: &Catalogue) -> Vec<(String, Value)> {

@@ -21,6 +21,7 @@ use serde_json::{Value, json};
 use wheelhouse_kinds::registry::Entry;
 use wheelhouse_kinds::{Group, Scope};
 use wheelhouse_meta::Status;
+use wheelhouse_objects::resource::{Catalogue, Resource};
 use wheelhouse_schema::{Gate, Minor, catalog_of, openapi};
 
 use crate::body::Body;
@@ -33,7 +34,6 @@ use crate::discovery::swagger::{Deflated, Swagger};
 use crate::encode::encode_value;
 use crate::request::media::{self, Encoding, JSON, PROTOBUF};
 use crate::request::{Answer, query::Query};
-use crate::resource::{Catalogue, Resource};
 use crate::respond::Reply;
 
 pub use order::Listed;

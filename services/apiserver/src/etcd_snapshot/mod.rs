@@ -26,13 +26,11 @@ use bytes::Bytes;
 use wheelhouse_access::authn::credential;
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::{KeyRange, KeyValue, Snapshot};
+use wheelhouse_objects::definition::{self, Definition};
+use wheelhouse_objects::resource::{Catalogue, ROOT, Resource, api_version};
+use wheelhouse_objects::{repair, stored, version};
 
-use crate::custom::CustomResources;
-use crate::import::custom::Definition;
 use crate::request::Answer;
-use crate::resource::{Catalogue, ROOT, Resource, api_version};
-use crate::security::Derived;
-use crate::{repair, stored, version};
 
 pub use request::{ExportRequest, audit_read};
 
@@ -59,10 +57,9 @@ enum Lazy {
 impl Export {
     /// `catalogue` must be that of the state's minor. The objects of kinds that it lacks are left out.
     pub fn new(catalogue: &Catalogue, state: &Snapshot) -> Self {
-        let stored = catalogue.resources().iter().filter(|resource| resource.is_stored() && resource.other_version().is_none());
-        let definitions = state.records(&KeyRange::prefix(CustomResources::PREFIX));
+        let definitions = state.records(&KeyRange::prefix(definition::PREFIX));
         Self {
-            builtin: stored.map(|resource| (resource.key_prefix(""), Arc::clone(resource))).collect(),
+            builtin: catalogue.stored_kinds().map(|resource| (resource.key_prefix(""), Arc::clone(resource))).collect(),
             definitions: definitions.map(|record| (record.key.clone(), Lazy::Stored(record.value.clone()))).collect(),
         }
     }
@@ -84,7 +81,7 @@ impl Export {
     }
 
     fn definition(&mut self, group: &str, plural: &str) -> Option<&Definition> {
-        let definition = self.definitions.get_mut(&CustomResources::definition_key(plural, group))?;
+        let definition = self.definitions.get_mut(&definition::key(plural, group))?;
         if let Lazy::Stored(value) = definition {
             *definition = Lazy::Parsed(Definition::parse(value));
         }
@@ -107,13 +104,13 @@ fn builtin(resource: &Resource, path: &str, record: &KeyValue) -> Answer<Exporte
 fn custom(group: &str, definition: &Definition, record: &KeyValue) -> Answer<Exported> {
     let version = definition.storage_version().ok_or_else(|| Status::internal_error("its definition has no storage version"))?;
     let storage_version = api_version(group, version);
-    let readable = repair::readable_custom(&record.value, &storage_version, definition.kind())?;
+    let readable = repair::readable_custom(&record.value, &storage_version, &definition.names.kind)?;
     let mut value = Vec::new();
     if stored::api_version(&readable).is_some() {
-        let kind = serde_json::to_string(definition.kind()).map_err(Status::internal_error)?;
+        let kind = serde_json::to_string(&definition.names.kind).map_err(Status::internal_error)?;
         value = [b"{\"kind\":", kind.as_bytes(), b",\"metadata\":{", &readable].concat();
     } else {
-        stored::push_object(&mut value, &storage_version, definition.kind(), 0, &readable);
+        stored::push_object(&mut value, &storage_version, &definition.names.kind, 0, &readable);
     }
     Ok(Exported { key: record.key.clone(), value: value.into() })
 }

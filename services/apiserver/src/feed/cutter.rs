@@ -13,7 +13,7 @@ use wheelhouse_store::{Store, WatchError};
 use super::encoder::Encoder;
 use super::log::Log;
 use super::pace::Pace;
-use crate::frozen::Freezes;
+use crate::storage::Freezes;
 use crate::watch::bookmarks;
 
 pub struct Cutter {

@@ -7,12 +7,12 @@ use serde_json::json;
 use wheelhouse_base::Revision;
 use wheelhouse_client::feed::{self, FRAME_BYTES, Fields, INITIAL_EVENTS_END};
 use wheelhouse_mvcc::{Event, EventKind, KeyRange, KeyValue, Snapshot};
+use wheelhouse_objects::resource::Resource;
+use wheelhouse_objects::{repair, stored};
 use wheelhouse_runtime::budget::{Account, Exhausted};
 use wheelhouse_runtime::cpu::{CpuShare, HEAVY_BYTES};
 
 use super::log::Batch;
-use crate::resource::Resource;
-use crate::{repair, stored};
 
 /// Stored bytes that are read in one CPU slot, so that other work of the cluster gets its turn.
 const STEP_BYTES: usize = 4 << 20;
@@ -185,11 +185,11 @@ impl Frames<'_> {
 #[cfg(test)]
 mod tests {
     use wheelhouse_kinds::registry::{Profile, Registry};
+    use wheelhouse_objects::resource::Catalogue;
     use wheelhouse_schema::Minor;
     use wheelhouse_schema::sample::Sampler;
 
     use super::*;
-    use crate::resource::Catalogue;
 
     /// A feed keeps the resource that it began with. If this fails, feeds must follow a switch as watches do.
     #[test]

@@ -31,12 +31,12 @@ use wheelhouse_base::Revision;
 use wheelhouse_client::feed::{Fields, MEDIA_TYPE};
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::Snapshot;
+use wheelhouse_objects::resource::Resource;
 use wheelhouse_runtime::cpu_time::inherit;
 
 use crate::body::Body;
 use crate::list::options::ListOptions;
 use crate::request::{Answer, media};
-use crate::resource::Resource;
 use crate::respond::Reply;
 use crate::server::ApiServer;
 use crate::transit;

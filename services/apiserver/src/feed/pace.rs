@@ -4,7 +4,7 @@ use std::num::NonZero;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use crate::resource::Resource;
+use wheelhouse_objects::resource::Resource;
 
 /// The least interval between two batches, for each subscriber and divided by the host's cores. A delivery costs host and endpoint about 120 µs, so
 /// a busy feed takes a little over 1 % of the machine.

@@ -12,10 +12,10 @@ use std::future::poll_fn;
 use std::pin::Pin;
 use std::task::Poll;
 
+use wheelhouse_objects::resource::Resource;
 use wheelhouse_runtime::cpu::{CpuShare, HEAVY_BYTES};
 
 use super::CUSTOM_RESOURCE;
-use crate::resource::Resource;
 
 tokio::task_local! {
     static NEEDS_SLOT: Cell<bool>;

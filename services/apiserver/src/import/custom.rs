@@ -3,72 +3,28 @@
 //! They are not validated against their schemas: those may have changed since the last write, and kube-apiserver serves such objects too.
 
 use bytes::Bytes;
-use serde::Deserialize;
 use serde_json::Value;
 use wheelhouse_meta::field::Path;
 use wheelhouse_meta::object::Object;
 use wheelhouse_meta::validation::{NameFormat, object_meta_create};
+use wheelhouse_objects::definition::Definition;
+use wheelhouse_objects::stored;
 use wheelhouse_schema::{FieldValidation, Schema, catalog, decode, decode_value};
 
-use crate::stored;
-
-/// What the objects of a CustomResourceDefinition must agree with.
-#[derive(Deserialize)]
-pub struct Definition {
-    group: String,
-    scope: String,
-    names: Names,
-    versions: Vec<Version>,
-}
-
-#[derive(Deserialize)]
-struct Names {
-    kind: String,
-}
-
-#[derive(Deserialize)]
-struct Version {
-    name: String,
-    #[serde(default)]
-    storage: bool,
-}
-
-impl Definition {
-    /// Parses a stored definition, without its schemas.
-    pub fn parse(value: &[u8]) -> Option<Self> {
-        #[derive(Deserialize)]
-        struct Stored {
-            spec: Definition,
-        }
-        let mut json = Vec::new();
-        stored::push_item(&mut json, 0, value);
-        serde_json::from_slice::<Stored>(&json).ok().map(|stored| stored.spec)
+/// The value to store for an object. `path` is the end of its key.
+pub fn translate(definition: &Definition, path: &str, json: &[u8]) -> Result<Bytes, String> {
+    let mut object = decode(json, &Schema::Any, FieldValidation::Ignore).map_err(|error| error.to_string())?.value;
+    let is_defined = definition.versions.iter().any(|version| object["apiVersion"] == format!("{}/{}", definition.group, version.name));
+    if !is_defined || object["kind"] != definition.names.kind {
+        return Err(format!("its definition does not have the kind {} in version {}", object["kind"], object["apiVersion"]));
     }
-
-    pub fn kind(&self) -> &str {
-        &self.names.kind
-    }
-
-    /// This version need not be served, so the catalogue cannot name it.
-    pub fn storage_version(&self) -> Option<&str> {
-        self.versions.iter().find(|version| version.storage).map(|version| version.name.as_str())
-    }
-
-    /// The value to store for an object. `path` is the end of its key.
-    pub fn translate(&self, path: &str, json: &[u8]) -> Result<Bytes, String> {
-        let mut object = decode(json, &Schema::Any, FieldValidation::Ignore).map_err(|error| error.to_string())?.value;
-        let is_defined = self.versions.iter().any(|version| object["apiVersion"] == format!("{}/{}", self.group, version.name));
-        if !is_defined || object["kind"] != self.names.kind {
-            return Err(format!("its definition does not have the kind {} in version {}", object["kind"], object["apiVersion"]));
-        }
-        let metadata = decode_value(object["metadata"].take(), &catalog().object_meta(), FieldValidation::Ignore);
-        object["metadata"] = metadata.map_err(|error| error.to_string())?.value;
-        check_identity(&object, path)?;
-        let errors = object_meta_create(&object["metadata"], self.scope == "Namespaced", NameFormat::Dns1123Subdomain, &Path::new("metadata"));
-        match errors.into_iter().next() {
-            Some(error) => Err(error.to_string()),
-            None => Ok(stored::encode_versioned(&object)),
-        }
+    let metadata = decode_value(object["metadata"].take(), &catalog().object_meta(), FieldValidation::Ignore);
+    object["metadata"] = metadata.map_err(|error| error.to_string())?.value;
+    check_identity(&object, path)?;
+    let errors = object_meta_create(&object["metadata"], definition.scope == "Namespaced", NameFormat::Dns1123Subdomain, &Path::new("metadata"));
+    match errors.into_iter().next() {
+        Some(error) => Err(error.to_string()),
+        None => Ok(stored::encode_versioned(&object)),
     }
 }
 

@@ -4,13 +4,13 @@ use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::framework::service_network::ServiceNetwork;
 use wheelhouse_kinds::registry::{Profile, Registry};
 use wheelhouse_mvcc::{Command, State};
+use wheelhouse_objects::definition_limit::DefinitionLimit;
+use wheelhouse_objects::resource::Catalogue;
 use wheelhouse_schema::Minor;
 
 use super::Report;
 use super::translate::{Target, Translator};
 use crate::config::Limits;
-use crate::definition_limit::DefinitionLimit;
-use crate::resource::Catalogue;
 
 /// A cluster with the default limits that only takes records.
 pub struct DryRun {

@@ -5,13 +5,13 @@
 //!                                                ^--------'  a new start discards what was sent
 //! ```
 //!
-//! The marker of [`crate::frozen`] is the only state. The routes exist only while it says `"import":true`, and only an empty store gets that value.
+//! The marker of [`wheelhouse_objects::frozen`] is the only state. The routes exist only while it says `"import":true`, and only an empty store gets that value.
 //! So they never open on a cluster that is not an import, and never again once it has finished. Every write is conditional on the marker, so a
 //! late request of an earlier attempt changes nothing.
 //!
 //! The cluster has no RBAC objects yet, or only some. So the routes are authorized by the group of the administrators' certificates.
 
-pub(crate) mod custom;
+mod custom;
 mod dry_run;
 mod skip;
 mod translate;
@@ -30,13 +30,14 @@ use wheelhouse_access::User;
 use wheelhouse_base::Revision;
 use wheelhouse_meta::{GroupResource, Status};
 use wheelhouse_mvcc::{Command, DeleteRange, KeyRange, Op, Snapshot, Txn};
+use wheelhouse_objects::frozen::{self, ImportMarker};
+use wheelhouse_objects::resource::{Catalogue, DEFAULT_NAMESPACE, ROOT};
+use wheelhouse_objects::status::{read_status, txn_outcome};
 use wheelhouse_store::{CommitError, Store};
 
 use crate::request::{Answer, media};
-use crate::resource::{Catalogue, ROOT};
 use crate::respond::Reply;
 use crate::server::ApiServer;
-use crate::{frozen, storage};
 use translate::{Outcome, Record, Target, Translator};
 
 pub use dry_run::DryRun;
@@ -46,9 +47,6 @@ const PATH: &str = "/wheelhouse/import/";
 
 /// The group of the tenant's credentials.
 const ADMINS_GROUP: &str = "wheelhouse:cluster-admins";
-
-/// Every cluster has this key and cannot delete it.
-pub(crate) const DEFAULT_NAMESPACE: &str = "/registry/core/namespaces/default";
 
 /// The source may have run on after the snapshot, and its clients remember those resource versions. This covers 49 days at 1,000 writes a second.
 const REVISION_GAP: Revision = 1 << 32;
@@ -61,13 +59,6 @@ const MAX_RECORDS: usize = 1000;
 const RECORDS_PER_SLOT: usize = 16;
 /// Each object gets its own transaction and resource version, as in any cluster. This many share a Raft entry.
 const CONCURRENT_COMMITS: usize = 128;
-
-#[derive(Deserialize, Serialize)]
-struct Marker {
-    import: bool,
-    /// Empty before the first start.
-    attempt: String,
-}
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -124,11 +115,6 @@ pub async fn open(store: &dyn Store) -> Result<(), CommitError> {
     store.commit(Command::Txn { txn, fence: None }).await.map(drop)
 }
 
-/// Whether the cluster is waiting for its objects.
-pub(crate) fn is_open(state: &Snapshot) -> bool {
-    Import::marker(state).is_some()
-}
-
 pub(crate) fn is_route(path: &str) -> bool {
     path.starts_with(PATH)
 }
@@ -163,8 +149,8 @@ struct Import<'a> {
 
 impl<'a> Import<'a> {
     async fn current(server: &'a ApiServer) -> Answer<Self> {
-        let state = server.store().barrier().await.map_err(|error| storage::read_status(&error))?;
-        let Some((marker, marker_revision)) = Self::marker(&state) else {
+        let state = server.store().barrier().await.map_err(|error| read_status(&error))?;
+        let Some((marker, marker_revision)) = ImportMarker::of(&state) else {
             // The first leader has not frozen the store yet.
             if state.get(DEFAULT_NAMESPACE.as_bytes()).is_none() {
                 return Err(Status::service_unavailable("the cluster is starting; try again shortly").into());
@@ -172,12 +158,6 @@ impl<'a> Import<'a> {
             return Err(Status::gone("the cluster is not being imported").into());
         };
         Ok(Self { server, state, attempt: marker.attempt, marker_revision })
-    }
-
-    fn marker(state: &Snapshot) -> Option<(Marker, Revision)> {
-        let record = state.get(frozen::KEY.as_bytes())?;
-        let marker: Marker = serde_json::from_slice(&record.value).ok()?;
-        marker.import.then_some((marker, record.mod_revision))
     }
 
     async fn start(&self, Start { revision }: Start) -> Answer<String> {
@@ -228,13 +208,13 @@ impl<'a> Import<'a> {
 
     async fn commit(&self, txn: Txn) -> Answer<()> {
         let txn = txn.if_mod_revision(frozen::KEY, self.marker_revision);
-        let outcome = storage::txn_outcome(self.server.store().commit(Command::Txn { txn, fence: None }).await, &resource())?;
+        let outcome = txn_outcome(self.server.store().commit(Command::Txn { txn, fence: None }).await, &resource())?;
         if outcome.succeeded { Ok(()) } else { Err(superseded()) }
     }
 }
 
 fn marker(attempt: &str) -> String {
-    json!(Marker { import: true, attempt: attempt.to_owned() }).to_string()
+    json!(ImportMarker { import: true, attempt: attempt.to_owned() }).to_string()
 }
 
 fn parse<T: DeserializeOwned>(body: &[u8]) -> Answer<T> {

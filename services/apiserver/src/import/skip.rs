@@ -3,8 +3,7 @@
 use serde_json::Value;
 use wheelhouse_kinds::backup::{self, Meaning};
 use wheelhouse_kinds::framework::import::{RECREATED, SERVER_LEASES};
-
-use crate::resource::Resource;
+use wheelhouse_objects::resource::Resource;
 
 /// The reason to skip every record in a folder below `/registry/` that holds no objects.
 pub fn folder(name: &str) -> Option<&'static str> {

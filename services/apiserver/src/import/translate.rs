@@ -22,17 +22,17 @@ use wheelhouse_kinds::framework::service_network::ServiceNetwork;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::object::{Object, fill_system_fields};
 use wheelhouse_mvcc::{KeyRange, Snapshot, Txn};
+use wheelhouse_objects::definition::{self, Definition};
+use wheelhouse_objects::definition_limit::DefinitionLimit;
+use wheelhouse_objects::resource::{Catalogue, ROOT, Resource, prefix_of};
+use wheelhouse_objects::{repair, stored};
 use wheelhouse_schema::{FieldValidation, Schema, Wording, decode, decode_value, protobuf};
 
-use super::custom::{Definition, check_identity};
+use super::custom::{self, check_identity};
 use super::{skip, validate, versions};
-use crate::custom::CustomResources;
-use crate::definition_limit::DefinitionLimit;
 use crate::request::decode::set_type;
-use crate::resource::{Catalogue, ROOT, Resource, prefix_of};
-use crate::{repair, stored};
 
-/// The objects of these groups count against [`crate::definition_limit`].
+/// The objects of these groups count against [`wheelhouse_objects::definition_limit`].
 pub const COMPILED_GROUPS: [&str; 2] = ["admissionregistration.k8s.io", "apiextensions.k8s.io"];
 
 /// A message may quote a whole value.
@@ -73,8 +73,7 @@ pub struct Translator<'a> {
 
 impl<'a> Translator<'a> {
     pub fn new(target: Target<'a>, state: &'a Snapshot) -> Self {
-        let stored = target.catalogue.resources().iter().filter(|resource| resource.is_stored() && resource.other_version().is_none());
-        let builtin = stored.map(|resource| (resource.etcd_prefix(), &**resource)).collect();
+        let builtin = target.catalogue.stored_kinds().map(|resource| (resource.etcd_prefix(), &**resource)).collect();
         Self { target, state, builtin, definitions: HashMap::new(), compiled_bytes: 0 }
     }
 
@@ -102,7 +101,7 @@ impl<'a> Translator<'a> {
             return Ok(Outcome::Skip(format!("{folder}, which this service does not serve")));
         };
         match self.definition(folder, plural) {
-            Some(definition) => put(key.to_owned().into(), definition.translate(path, value)?).map(Outcome::Write),
+            Some(definition) => put(key.to_owned().into(), custom::translate(definition, path, value)?).map(Outcome::Write),
             None => Ok(Outcome::Skip(format!("{plural}.{folder}, which have no definition"))),
         }
     }
@@ -113,7 +112,7 @@ impl<'a> Translator<'a> {
             return None;
         }
         let parse = |key: &Bytes| Definition::parse(&self.state.get(key)?.value);
-        self.definitions.entry(CustomResources::definition_key(plural, group)).or_insert_with_key(parse).as_ref()
+        self.definitions.entry(definition::key(plural, group)).or_insert_with_key(parse).as_ref()
     }
 
     fn builtin(&mut self, resource: &Resource, path: &str, value: &[u8]) -> Result<Outcome, String> {

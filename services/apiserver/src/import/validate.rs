@@ -9,17 +9,17 @@ use wheelhouse_meta::Status;
 use wheelhouse_meta::field::{ErrorList, FieldError};
 use wheelhouse_meta::object::Object;
 use wheelhouse_meta::validation::is_ambiguous_address;
+use wheelhouse_objects::metadata;
+use wheelhouse_objects::resource::Resource;
 
 use super::translate::COMPILED_GROUPS;
-use crate::registry::meta;
-use crate::resource::Resource;
 
 /// Fails with the message that a create would get.
 pub fn check(resource: &Resource, object: &Value, now: Timestamp) -> Result<(), String> {
     let info = resource.info();
     let request = RequestContext { now, group: info.group, version: info.version, ..RequestContext::default() };
     let counts = |error: &FieldError| !is_legacy_address(resource, error);
-    let mut errors = meta::check_new(resource, object);
+    let mut errors = metadata::check_new(resource, object);
     let as_new = resource.kind().prepare_create(&mut as_created(resource, object.clone()), &request).errors;
     let as_new: ErrorList = as_new.into_iter().filter(counts).collect();
     // An update does not check the cost of unchanged schemas and expressions, and hosts compile them for all tenants in one process.
@@ -34,7 +34,7 @@ pub fn check(resource: &Resource, object: &Value, now: Timestamp) -> Result<(), 
 pub fn errors_as_new(resource: &Resource, object: &Value, now: Timestamp) -> ErrorList {
     let info = resource.info();
     let request = RequestContext { now, group: info.group, version: info.version, ..RequestContext::default() };
-    let mut errors = meta::check_new(resource, object);
+    let mut errors = metadata::check_new(resource, object);
     errors.extend(resource.kind().prepare_create(&mut as_created(resource, object.clone()), &request).errors);
     errors
 }

@@ -14,12 +14,12 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use parking_lot::RwLock;
+use wheelhouse_objects::repair::{ById, RecordId};
 use wheelhouse_runtime::budget::{Account, Charge};
 use wheelhouse_runtime::cpu_time::inherit;
 
 use super::repeats::Repeats;
 use super::runs::Run;
-use crate::repair::{ById, RecordId};
 
 /// An entry is dropped when it was not used for a whole interval.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(30);

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use wheelhouse_mvcc::KeyValue;
+use wheelhouse_objects::repair;
 
 use super::{Selected, next_key};
 use crate::encode::{Form, Item};
-use crate::repair;
 use crate::request::Answer;
 
 /// About how much is written at a time.

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use wheelhouse_meta::selector::LabelSelector;
+use wheelhouse_objects::stored;
 use wheelhouse_schema::scan::Scanner;
-
-use crate::stored;
 
 /// Whether the labels of a stored value match.
 pub fn matches(selector: &LabelSelector, value: &[u8]) -> bool {

@@ -9,10 +9,9 @@
 use memchr::memmem::Finder;
 use serde_json::Value;
 use wheelhouse_kinds::apiextensions::customresource::JsonPath;
+use wheelhouse_objects::resource::Resource;
+use wheelhouse_objects::stored;
 use wheelhouse_schema::scan::Scanner;
-
-use crate::resource::Resource;
-use crate::stored;
 
 /// The value of a field selector's requirement, and where a matching stored value has it.
 #[derive(Clone)]
@@ -91,10 +90,10 @@ pub fn compare_custom(resource: &Resource, stored: &[u8], path: &str, part: &Val
 mod tests {
     use serde_json::json;
     use wheelhouse_kinds::registry::{Profile, Registry};
+    use wheelhouse_objects::resource::Catalogue;
     use wheelhouse_schema::{Scalar, Schema};
 
     use super::*;
-    use crate::resource::Catalogue;
 
     /// An object whose strings are all set, down to `depth` levels, and differ from each other.
     fn filled(schema: &Schema, path: &str, depth: usize) -> Option<Value> {

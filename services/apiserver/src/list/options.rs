@@ -13,14 +13,14 @@ use wheelhouse_meta::field::{ErrorList, FieldError, Path};
 use wheelhouse_meta::gvk::GroupKind;
 use wheelhouse_meta::selector::{FieldOperator, FieldRequirement, FieldSelector, FieldSelectorError, LabelSelector, ONLY_NAME_AND_NAMESPACE};
 use wheelhouse_mvcc::KeyValue;
+use wheelhouse_objects::partial;
+use wheelhouse_objects::resource::Resource;
 
 use super::labels;
 use super::literal::Literal;
 use crate::encode::{Item, read};
-use crate::partial;
 use crate::request::Answer;
 use crate::request::query::{Query, parse_revision};
-use crate::resource::Resource;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Match {

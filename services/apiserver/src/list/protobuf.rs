@@ -8,20 +8,20 @@
 //! ```
 //!
 //! The pass stops keeping pieces when the cluster's memory budget is half used, or when it reaches records whose sizes an earlier list left in
-//! [`Verified`](crate::repair::Verified). A repeated list therefore holds only a few pieces at a time. It copies its items from
+//! [`Verified`](wheelhouse_objects::repair::Verified). A repeated list therefore holds only a few pieces at a time. It copies its items from
 //! the [`ListCache`] as far as they fit there.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use wheelhouse_mvcc::KeyValue;
+use wheelhouse_objects::repair::RecordId;
 use wheelhouse_runtime::budget::Account;
 use wheelhouse_schema::protobuf::{Message, put_list_item};
 
 use super::cursor::{PIECE_BYTES, Position, encode_or_skip, new_piece, trimmed};
 use super::{ListCache, Page};
 use crate::encode::{Form, Item};
-use crate::repair::RecordId;
 use crate::request::Answer;
 use crate::request::media::View;
 use crate::server::ApiServer;

@@ -7,6 +7,7 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use serde_json::Value;
 use wheelhouse_access::admission::Operation;
+use wheelhouse_objects::resource::Resource;
 use wheelhouse_pki::{CertificateInfo, certificates_from_pem};
 use wheelhouse_runtime::Metrics;
 use wheelhouse_schema::Minor;
@@ -14,7 +15,6 @@ use wheelhouse_schema::Minor;
 use super::ServerMetrics;
 use crate::encode::{Item, read};
 use crate::request::path::RequestInfo;
-use crate::resource::Resource;
 
 /// Every second bucket of Kubernetes.
 const SECONDS: &[f64] = &[0.001, 0.004, 0.016, 0.064, 0.256, 1.024, 4.096, 16.384];

@@ -11,6 +11,7 @@ use wheelhouse_meta::Status;
 use wheelhouse_meta::gvk::GroupResource;
 use wheelhouse_meta::selector::LabelSelector;
 use wheelhouse_mvcc::Snapshot;
+use wheelhouse_objects::stored;
 
 use super::Kubelet;
 use super::usage::{Cpu, Memory, NodeStats, PodStats, Summary};
@@ -20,7 +21,6 @@ use crate::request::query::Query;
 use crate::request::{Answer, media};
 use crate::respond::Reply;
 use crate::server::ApiServer;
-use crate::stored;
 
 /// Kubelets that are asked at the same time.
 const AT_ONCE: usize = 32;

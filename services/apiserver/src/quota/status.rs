@@ -12,14 +12,14 @@ use wheelhouse_base::Revision;
 use wheelhouse_kinds::framework::strategy::QuotaRole;
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::{KeyRange, KeyValue, Op, Txn};
+use wheelhouse_objects::resource::Resource;
+use wheelhouse_objects::stored;
 
 use super::LEDGERS;
 use crate::encode::{Item, read};
 use crate::registry::transaction::TxnExtras;
 use crate::registry::{Call, fields};
 use crate::request::Answer;
-use crate::resource::Resource;
-use crate::stored;
 
 /// A conflict usually means that a concurrent write has published newer usage, so few retries are needed.
 const ATTEMPTS: usize = 3;

@@ -9,6 +9,7 @@ use wheelhouse_access::{Attributes, User};
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::{RequestContext, Requester};
 use wheelhouse_mvcc::Fence;
+use wheelhouse_objects::resource::{Catalogue, Resource, Route};
 use wheelhouse_schema::Minor;
 
 use super::cluster_hooks::ClusterHooks;
@@ -21,7 +22,6 @@ use crate::request::media::{self, Media};
 use crate::request::path::RequestInfo;
 use crate::request::query::Query;
 use crate::request::{Answer, decode};
-use crate::resource::{Catalogue, Resource, Route};
 use crate::security::AuditTrail;
 use crate::server::{ApiServer, Streaming};
 

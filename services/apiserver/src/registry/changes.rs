@@ -3,12 +3,12 @@
 use bytes::Bytes;
 use serde_json::Value;
 use wheelhouse_meta::object::Object;
+use wheelhouse_objects::resource::Resource;
 use wheelhouse_schema::Wording;
 
 use super::wording;
 use super::write::Current;
 use crate::conversion;
-use crate::resource::Resource;
 
 /// Increments `metadata.generation` if the spec has changed.
 pub fn update_generation(resource: &Resource, subresource: &str, new: &mut Value, current: &Current, wording: &Wording) {

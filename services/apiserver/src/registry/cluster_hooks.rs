@@ -11,12 +11,12 @@ use wheelhouse_meta::Status;
 use wheelhouse_meta::field::ErrorList;
 use wheelhouse_meta::object::fill_system_fields;
 use wheelhouse_mvcc::{KeyRange, KeyValue, Snapshot};
+use wheelhouse_objects::{resource, stored};
 
 use super::meta;
 use super::transaction::TxnExtras;
 use crate::request::Answer;
 use crate::storage::Storage;
-use crate::{resource, stored};
 
 /// Each method does nothing if the kind lacks the hook. `old` is `None` for a create.
 pub struct ClusterHooks<'a> {

@@ -10,12 +10,12 @@ use wheelhouse_meta::field::{ErrorList, FieldError, Path};
 use wheelhouse_meta::gvk::GroupKind;
 use wheelhouse_meta::status::StatusDetails;
 use wheelhouse_mvcc::Txn;
+use wheelhouse_objects::repair;
 use wheelhouse_schema::Gate;
 
 use super::Call;
 use crate::audit::receipts;
 use crate::encode::Form;
-use crate::repair;
 use crate::request::Answer;
 use crate::respond::{Reply, encode_status};
 

@@ -13,6 +13,7 @@ use wheelhouse_kinds::framework::strategy::Strategy;
 use wheelhouse_meta::status::StatusDetails;
 use wheelhouse_meta::{Reason, Status};
 use wheelhouse_mvcc::Snapshot;
+use wheelhouse_objects::stored;
 use wheelhouse_schema::openapi;
 
 use super::admission::Admitted;
@@ -23,7 +24,6 @@ use super::{Call, corrupt, object_reply, preconditions, termination};
 use crate::encode::Form;
 use crate::request::Answer;
 use crate::respond::{Reply, encode_status};
-use crate::stored;
 
 /// `DELETE` of an object.
 pub async fn delete(call: &Call<'_>) -> Answer<Reply> {

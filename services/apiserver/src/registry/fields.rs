@@ -6,12 +6,12 @@ use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
 use wheelhouse_meta::apply::{self, Manager, Versions};
 use wheelhouse_meta::object::Object;
+use wheelhouse_objects::resource::Resource;
 use wheelhouse_schema::Schema;
 
 use crate::conversion;
 use crate::request::Answer;
 use crate::request::decode::{self, Expected};
-use crate::resource::Resource;
 use crate::server::ApiServer;
 
 /// Tracks the fields that one manager writes. Objects are in the served version, and `live` is `None` for a create.

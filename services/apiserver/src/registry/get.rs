@@ -2,11 +2,11 @@
 
 use http::StatusCode;
 use wheelhouse_meta::Status;
+use wheelhouse_objects::repair;
 
 use super::{Call, object_reply};
 use crate::conversion;
 use crate::list::options::revision_of;
-use crate::repair;
 use crate::request::Answer;
 use crate::respond::Reply;
 

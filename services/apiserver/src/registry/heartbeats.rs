@@ -17,8 +17,7 @@
 use std::time::Duration;
 
 use wheelhouse_base::{Clock, Timestamp};
-
-use crate::resource::Resource;
+use wheelhouse_objects::resource::Resource;
 
 /// From one batch to the next: a hundredth of the time between a node's renewals.
 const HANDLE_EVERY: Duration = Duration::from_millis(100);

@@ -17,13 +17,13 @@ use wheelhouse_meta::Status;
 use wheelhouse_meta::field::{BadValue, ErrorList, FieldError, Path};
 use wheelhouse_meta::object::Object;
 use wheelhouse_meta::patch::check_convertible;
+use wheelhouse_objects::resource::Resource;
 use wheelhouse_schema::{ApiTime, FieldValidation, Layout};
 
 use super::Call;
 use super::patcher::{Patcher, conversion_error};
 use crate::request::decode::{self, Expected};
 use crate::request::{Answer, media};
-use crate::resource::Resource;
 
 /// A decoded and defaulted object in the served version.
 #[derive(Clone)]

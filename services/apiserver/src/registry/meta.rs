@@ -9,11 +9,11 @@ use wheelhouse_kinds::kind::NameRule;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::field::{ErrorList, FieldError, Path};
 use wheelhouse_meta::object::{Object, fill_system_fields, generate_name};
-use wheelhouse_meta::validation::{NameFormat, object_meta_create, object_meta_update, path_segment_name};
+use wheelhouse_meta::validation::{NameFormat, object_meta_create, object_meta_update};
+use wheelhouse_objects::metadata::{check_finalizers, format_of, is_legacy};
+use wheelhouse_objects::resource::Resource;
 
-use super::finalizers;
 use crate::request::Answer;
-use crate::resource::Resource;
 
 /// The namespace of a body must be the path's, or absent.
 pub fn place(object: &mut Value, namespace: &str) -> Answer<()> {
@@ -59,30 +59,6 @@ pub fn new_uid() -> String {
     uid.hyphenated().encode_lower(&mut uuid::Uuid::encode_buffer()).to_owned()
 }
 
-/// Whether the served version predates metadata validation.
-pub fn is_legacy(resource: &Resource) -> bool {
-    resource.strategy().metadata_on_update == MetadataCheck::Legacy && resource.other_version().is_none()
-}
-
-fn format_of(resource: &Resource) -> NameFormat {
-    match resource.kind().name_rule() {
-        NameRule::Subdomain => NameFormat::Dns1123Subdomain,
-        NameRule::SubdomainBytes => NameFormat::Dns1123SubdomainBytes,
-        NameRule::Label => NameFormat::Dns1123Label,
-        NameRule::Label1035 => NameFormat::Dns1035Label,
-        NameRule::PathSegment => NameFormat::Custom(|name, _| path_segment_name(name)),
-        NameRule::Own => NameFormat::Custom(|_, _| Vec::new()),
-    }
-}
-
-/// Errors of a new object's metadata.
-pub fn check_new(resource: &Resource, object: &Value) -> ErrorList {
-    let path = Path::new("metadata");
-    let mut errors = object_meta_create(&object["metadata"], resource.namespaced(), format_of(resource), &path);
-    errors.extend(finalizers::check_added(resource, object, &Value::Null));
-    errors
-}
-
 /// Requires that a name or prefix which the kind has accepted by its own rule also fits into a URL.
 pub fn check_own_name(resource: &Resource, object: &Value) -> ErrorList {
     match resource.kind().name_rule() {
@@ -112,7 +88,7 @@ pub fn check_update(resource: &Resource, subresource: &str, new: &Value, old: &V
         errors.extend(check_generate_name(format_of(resource), new, old));
     }
     if scope != StatusMetadataCheck::Nothing {
-        errors.extend(finalizers::check_added(resource, new, old));
+        errors.extend(check_finalizers(resource, new, old));
     }
     errors
 }

@@ -29,7 +29,6 @@ pub mod create;
 pub mod delete;
 pub mod delete_options;
 pub mod fields;
-mod finalizers;
 pub mod get;
 pub(crate) mod heartbeats;
 mod incoming;

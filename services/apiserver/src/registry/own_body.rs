@@ -4,13 +4,13 @@
 
 use serde_json::Value;
 use wheelhouse_access::admission::Operation;
+use wheelhouse_objects::resource::{Route, Target};
 use wheelhouse_schema::{FieldValidation, Schema};
 
 use super::admission::Admitted;
 use super::{Call, meta};
 use crate::request::decode::{self, Expected};
 use crate::request::{Answer, media};
-use crate::resource::{Route, Target};
 
 pub struct BodyType {
     api_version: String,

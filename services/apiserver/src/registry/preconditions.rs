@@ -6,12 +6,12 @@ use wheelhouse_meta::Status;
 use wheelhouse_meta::field::{FieldError, Path};
 use wheelhouse_meta::gvk::{GroupKind, GroupResource};
 use wheelhouse_meta::object::Object;
+use wheelhouse_objects::resource::Resource;
 
 use super::delete_options::DeleteOptions;
 use super::meta;
 use super::write::{Current, ObjectRef};
 use crate::request::Answer;
-use crate::resource::Resource;
 
 /// Requires the namespace and name of the path. A missing namespace is filled in.
 pub fn match_path(target: ObjectRef<'_>, object: &mut Value) -> Answer<()> {

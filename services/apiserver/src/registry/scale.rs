@@ -11,6 +11,8 @@ use wheelhouse_meta::object::Object;
 use wheelhouse_meta::selector::LabelSelector;
 use wheelhouse_meta::{Status, time};
 use wheelhouse_mvcc::Snapshot;
+use wheelhouse_objects::partial;
+use wheelhouse_objects::resource::Resource;
 
 use super::fields::FieldManager;
 use super::incoming::{Incoming, decode_applied};
@@ -21,10 +23,8 @@ use super::patcher::Patcher;
 use super::write::{Current, Decision, guaranteed_update, served};
 use super::{Call, preconditions, scale_fields, update};
 use crate::encode::{Item, encode_value, read};
-use crate::partial;
 use crate::request::media::{self, APPLY_YAML, View};
 use crate::request::{Answer, decode};
-use crate::resource::Resource;
 use crate::respond::Reply;
 
 const API_VERSION: &str = "autoscaling/v1";
@@ -271,11 +271,11 @@ fn selector_text(selector: &Value) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use wheelhouse_objects::stored;
     use wheelhouse_schema::catalog;
     use wheelhouse_schema::sample::Sampler;
 
     use super::*;
-    use crate::stored;
 
     #[test]
     fn the_inputs_give_the_scale_of_the_whole_object() {

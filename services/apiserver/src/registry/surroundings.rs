@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use wheelhouse_access::admission::server::{Matched, Place, Server};
 use wheelhouse_access::admission::{Operation, Plugin};
 use wheelhouse_access::{Attributes, Decision};
+use wheelhouse_objects::resource::Resource;
 use wheelhouse_schema::{Minor, Schema};
 
 use super::own_body::BodyType;
@@ -19,7 +20,6 @@ use super::{Call, delete_options, incoming};
 use crate::conversion;
 use crate::metrics::PodVerdict;
 use crate::request::Answer;
-use crate::resource::Resource;
 
 use std::sync::Arc;
 

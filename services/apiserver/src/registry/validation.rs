@@ -10,15 +10,16 @@ use wheelhouse_kinds::kind::Prepared;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::field::ErrorList;
 use wheelhouse_meta::object::Object;
+use wheelhouse_objects::metadata;
+use wheelhouse_objects::resource::Resource;
+use wheelhouse_objects::version::Sender;
 use wheelhouse_schema::Gate;
 
 use super::cluster_hooks::ClusterHooks;
 use super::incoming::AsSent;
 use super::{changes, meta};
 use crate::request::Answer;
-use crate::resource::Resource;
 use crate::server::ApiServer;
-use crate::version::{Refusals, Sender};
 
 pub struct Validator<'a> {
     pub resource: &'a Resource,
@@ -36,7 +37,7 @@ impl Validator<'_> {
         if let Some(labels) = own_labels {
             object.metadata_mut().insert("labels".into(), Value::Object(labels));
         }
-        let mut errors = meta::check_new(self.resource, object);
+        let mut errors = metadata::check_new(self.resource, object);
         errors.extend(self.cluster.validate(object, None, &self.server.storage));
         errors.extend(sent.restore_values(verdict.errors));
         self.reject_if_any(object, &errors)?;
@@ -83,7 +84,7 @@ impl Validator<'_> {
         let object = format!("{} {}{separator}{}", self.resource.info().kind, object.namespace(), object.name());
         let agent = self.headers.get(USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default();
         let user = self.request.user.map_or("", |user| user.name);
-        Refusals::count(self.server, Sender { user, agent, object: &object, id: self.request.seed }, next, rules);
+        self.server.refusals.count(Sender { user, agent, object: &object, id: self.request.seed }, next, rules);
     }
 
     fn prepare(&self, new: &mut Value, old: Option<&Value>) -> Prepared {

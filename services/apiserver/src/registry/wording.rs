@@ -2,11 +2,11 @@
 
 use bytes::Bytes;
 use serde_json::Value;
+use wheelhouse_objects::resource::Resource;
 use wheelhouse_schema::{Schema, Wording, protobuf};
 
 use super::Call;
 use crate::request::media::{self, Encoding};
-use crate::resource::Resource;
 
 /// Those of the object that this request writes in place of `record`. A whole object is written as it was sent, and the result of a patch as this server
 /// writes. What a request leaves alone stays as it was.

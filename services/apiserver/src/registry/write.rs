@@ -21,6 +21,9 @@ use wheelhouse_base::limits::MAX_VALUE_BYTES;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::{KeyValue, Snapshot};
+use wheelhouse_objects::repair;
+use wheelhouse_objects::resource::Resource;
+use wheelhouse_objects::status::is_refusal;
 
 use super::admission::Admitted;
 use super::transaction::{NO_LEASE, TxnExtras};
@@ -30,9 +33,8 @@ use crate::audit::latency::Layer;
 use crate::audit::receipts;
 use crate::encode::{Item, read};
 use crate::request::{Answer, media};
-use crate::resource::Resource;
 use crate::security::ledger;
-use crate::{conversion, heavy, quota, repair, storage};
+use crate::{conversion, heavy, quota};
 
 /// Attempts before a write fails with 409. Each conflict means that another write succeeded.
 const MAX_ATTEMPTS: usize = 32;
@@ -255,7 +257,7 @@ impl Writer<'_> {
                 }
                 Ok(None)
             }
-            Err(status) if is_optional && storage::is_refusal(&status) => Ok(Some(written)),
+            Err(status) if is_optional && is_refusal(&status) => Ok(Some(written)),
             Err(status) => Err(status),
         }
     }

@@ -9,12 +9,12 @@ use wheelhouse_meta::Status;
 use wheelhouse_meta::field::{FieldError, Path};
 use wheelhouse_meta::gotext::quote;
 use wheelhouse_meta::gvk::{GroupKind, GroupVersion};
+use wheelhouse_objects::resource::{Resource, go_package};
 pub use wheelhouse_schema::json_type;
 use wheelhouse_schema::{FieldValidation, Schema, decode, decode_value, protobuf, strict_error};
 
 use super::Answer;
 use super::media::Encoding;
-use crate::resource::{Resource, go_package};
 
 /// What a body is expected to be.
 #[derive(Clone, Copy)]

@@ -3,9 +3,8 @@
 use serde_json::Value;
 use wheelhouse_access::{Identity, Lookups};
 use wheelhouse_mvcc::{KeyValue, Snapshot};
-
-use crate::partial;
-use crate::stored::Meta;
+use wheelhouse_objects::partial;
+use wheelhouse_objects::stored::Meta;
 
 /// One consistent state of the cluster. Cheap to make and to drop: a snapshot is a reference.
 pub struct SnapshotLookups(pub Snapshot);

@@ -433,13 +433,13 @@ impl Security {
     /// A state that holds everything acknowledged before now.
     async fn current_state(&self) -> Answer<Snapshot> {
         let state = self.store.barrier().await.map_err(|error| Box::new(Status::service_unavailable(error.to_string())))?;
-        crate::frozen::check(&state).map(|()| state)
+        wheelhouse_objects::frozen::check(&state).map(|()| state)
     }
 }
 
 /// The server refuses every request while the version record is unreadable, so no decision rests on the fallback.
 fn minor_of(state: &Snapshot) -> Minor {
-    crate::version::minor_of(state).unwrap_or(Minor::OLDEST)
+    wheelhouse_objects::version::minor_of(state).unwrap_or(Minor::OLDEST)
 }
 
 #[cfg(test)]

@@ -4,9 +4,9 @@ use serde_json::Value;
 use wheelhouse_kinds::core::pod::binding::{POD_FIELDS, assign, validate};
 use wheelhouse_meta::Status;
 use wheelhouse_meta::object::Object;
+use wheelhouse_objects::partial;
 
 use super::created;
-use crate::partial;
 use crate::registry::admission::Admitted;
 use crate::registry::options::{OptionsKind, WriteOptions};
 use crate::registry::own_body::{self, BodyType};

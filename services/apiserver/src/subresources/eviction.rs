@@ -8,6 +8,8 @@ use wheelhouse_kinds::core::pod::eviction;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::{KeyRange, Snapshot};
+use wheelhouse_objects::resource::Catalogue;
+use wheelhouse_objects::stored;
 
 use super::created;
 use crate::encode::{Item, read};
@@ -19,9 +21,7 @@ use crate::registry::transaction::TxnExtras;
 use crate::registry::write::{Current, Decision, guaranteed_update};
 use crate::registry::{Call, delete, fields, preconditions};
 use crate::request::{Answer, media};
-use crate::resource::Catalogue;
 use crate::respond::Reply;
-use crate::stored;
 
 /// 429 where the budget has no disruption left.
 pub async fn evict(call: &Call<'_>) -> Answer<(Reply, Admitted)> {

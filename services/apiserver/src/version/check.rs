@@ -17,26 +17,24 @@
 //! Only objects that users asked for count. No custom resource is read, so a conversion webhook that is down cannot stop the check.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use serde_json::Value;
 use wheelhouse_base::Timestamp;
-use wheelhouse_kinds::backup;
 use wheelhouse_kinds::fleet::cluster::upgrade::{Finding, MAX_FINDINGS, Report, Severity};
 use wheelhouse_meta::time::rfc3339;
 use wheelhouse_mvcc::command::prefix_end;
 use wheelhouse_mvcc::{KeyRange, KeyValue, Snapshot};
+use wheelhouse_objects::resource::{Catalogue, Resource};
+use wheelhouse_objects::{definition, partial, stored};
 use wheelhouse_runtime::boxed::BoxFuture;
 use wheelhouse_schema::{MAX_KUBELET_SKEW, Minor};
 
 use super::{Error, Record, helm, minor_of, newest, require_unfrozen, semver};
-use crate::custom::CustomResources;
 use crate::import::errors_as_new;
-use crate::resource::{Catalogue, Resource};
-use crate::security::Derived;
 use crate::server::ApiServer;
-use crate::{partial, stored};
 
 /// A client that has not sent such a request for this long has probably been mended.
 const REFUSALS_BLOCK_FOR: Duration = Duration::from_secs(7 * 86_400);
@@ -195,7 +193,7 @@ impl<'a> Check<'a> {
     fn refusals(&mut self) {
         let to = self.to.minor();
         // The newest state has the rows that a flush has taken out of memory since the check began.
-        let rows = self.server.refusals.rows(&self.server.storage.local(), self.now);
+        let rows = self.server.refusals.rows(self.now);
         for row in rows.into_iter().filter(|row| row.refused_by == to.name()) {
             let severity = if self.now.since(row.last) <= REFUSALS_BLOCK_FOR { Severity::Blocks } else { Severity::Warning };
             let message = format!(
@@ -230,7 +228,7 @@ impl<'a> Check<'a> {
                 findings.add(Severity::AlwaysBlocks, "NameTaken", name(definitions, record), &message);
             }
         };
-        scan(self.server, self.state, CustomResources::PREFIX, visit).await;
+        scan(self.server, self.state, definition::PREFIX, visit).await;
 
         let Some(services) = from.stored("apiregistration.k8s.io", "apiservices") else { return };
         let visit = |record: &KeyValue| {
@@ -311,7 +309,7 @@ impl<'a> Check<'a> {
 
     fn hidden_objects(&mut self, added: &[&Resource]) {
         for resource in added {
-            let is_defined = self.state.get(&CustomResources::definition_key(resource.info().plural, resource.info().group)).is_some();
+            let is_defined = self.state.get(&definition::key(resource.info().plural, resource.info().group)).is_some();
             if !is_defined && self.state.records(&KeyRange::prefix(resource.key_prefix(""))).next().is_some() {
                 let message = "the upgrade deletes the objects of this kind that the last rollback hid";
                 self.findings.add(Severity::Warning, "HiddenObjects", resource.group_resource.to_string(), message);
@@ -348,8 +346,7 @@ pub fn gates_in_use(resource: &Resource, object: &Value, to: Minor) -> Option<St
 
 /// Whether a user asked for the object. A controller or a kubelet made any other.
 pub(super) fn is_requested(resource: &Resource, record: &KeyValue) -> bool {
-    let metadata = serde_json::from_slice(&stored::metadata_json(&record.value, 0)).unwrap_or_default();
-    backup::of(resource.info().group, resource.info().plural).meaning_of(&metadata).is_requested()
+    stored::meaning(&resource.backup(), &record.value).is_requested()
 }
 
 /// Visits the records under `prefix` in the cluster's CPU slots, a few milliseconds at a time.
@@ -376,7 +373,11 @@ pub(super) async fn scan(server: &ApiServer, state: &Snapshot, prefix: &str, mut
 
 /// The stored kinds but two. Events expire. Validating a definition compiles it, and no gate decides whether it is valid.
 fn checked_kinds(catalogue: &Catalogue) -> Vec<&Resource> {
-    catalogue.stored_kinds().filter(|resource| resource.strategy().ttl.is_none() && resource.info().group != DEFINITIONS_GROUP).collect()
+    catalogue
+        .stored_kinds()
+        .map(Arc::as_ref)
+        .filter(|resource| resource.strategy().ttl.is_none() && resource.info().group != DEFINITIONS_GROUP)
+        .collect()
 }
 
 /// Whether an admission rule matches a resource or one of its subresources.

@@ -12,8 +12,7 @@ use base64::read::DecoderReader;
 use flate2::read::GzDecoder;
 use serde::Deserializer;
 use serde::de::{DeserializeSeed, IgnoredAny, MapAccess, Visitor};
-
-use crate::{partial, stored};
+use wheelhouse_objects::{partial, stored};
 
 /// Only this much of a release is decompressed. The chart's metadata follows the release's notes, and precedes everything large.
 const MAX_PREFIX_BYTES: u64 = 256 * 1024;

@@ -14,27 +14,21 @@
 
 mod check;
 mod helm;
-mod record;
-mod refusals;
 pub(crate) mod routes;
 mod semver;
-mod served;
 mod switch;
 
 use wheelhouse_kinds::fleet::cluster::upgrade::Report;
 use wheelhouse_mvcc::{Command, Fence, Outcome, Snapshot, Txn};
+use wheelhouse_objects::frozen;
+pub use wheelhouse_objects::version::{KEY, REFUSALS_KEY, Record, Unreadable, minor_of};
 use wheelhouse_schema::Minor;
 
 use crate::bootstrap::BootstrapError;
-use crate::frozen;
 use crate::server::ApiServer;
 
 pub(crate) use check::gates_in_use;
 pub use check::{KIND_REMOVED, check, check_state};
-pub use record::{KEY, Record, Unreadable, minor_of};
-pub use refusals::REFUSALS_KEY;
-pub(crate) use refusals::{Refusals, Sender};
-pub(crate) use served::{Served, Vanishing};
 pub use switch::{found, hidden_prefixes, sweep, switch};
 
 /// Why an operation on the record failed. The messages are for the tenant.

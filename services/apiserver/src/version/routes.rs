@@ -6,6 +6,7 @@ use http::Method;
 use serde_json::json;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::time::rfc3339;
+use wheelhouse_objects::status::unavailable;
 use wheelhouse_schema::Minor;
 
 use super::{Error, Record, check};
@@ -13,8 +14,7 @@ use crate::nonresource::page_not_found;
 use crate::request::query::Query;
 use crate::request::{Answer, media};
 use crate::respond::Reply;
-use crate::server::{ApiServer, RETRY_AFTER_REFUSAL};
-use crate::storage::with_retry;
+use crate::server::ApiServer;
 
 const PATH: &str = "/wheelhouse/version";
 
@@ -45,6 +45,6 @@ pub async fn serve(server: &ApiServer, method: &Method, path: &str, query: &Quer
 fn status(error: Error) -> Status {
     match error {
         Error::NotAdjacent { .. } => Status::bad_request(error.to_string()),
-        _ => with_retry(Status::service_unavailable(error.to_string()), RETRY_AFTER_REFUSAL),
+        _ => unavailable(error.to_string()),
     }
 }

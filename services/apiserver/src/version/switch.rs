@@ -7,16 +7,15 @@ use std::sync::Arc;
 use bytes::Bytes;
 use wheelhouse_kinds::fleet::cluster::upgrade::Report;
 use wheelhouse_mvcc::{DeleteRange, Fence, KeyRange, KeyValue, Op, Snapshot, Txn};
+use wheelhouse_objects::resource::{DEFAULT_NAMESPACE, Resource};
+use wheelhouse_objects::{definition, frozen};
 use wheelhouse_runtime::boxed::BoxFuture;
 use wheelhouse_schema::Minor;
 
 use super::check::{self, Check, Depth};
 use super::{Error, KEY, Record, commit, minor_of, newest, require_unfrozen};
-use crate::custom::CustomResources;
-use crate::import::DEFAULT_NAMESPACE;
-use crate::resource::Resource;
+use crate::bootstrap;
 use crate::server::{ApiServer, Shared};
-use crate::{bootstrap, frozen};
 
 /// Keeps a transaction of the sweep as small as a client's write.
 const DELETES_AT_ONCE: usize = 256;
@@ -122,7 +121,7 @@ fn hidden<'a>(shared: &'a Shared, state: &Snapshot, minor: Minor) -> Vec<&'a Res
 }
 
 fn definition_key(resource: &Resource) -> Bytes {
-    CustomResources::definition_key(resource.info().plural, resource.info().group)
+    definition::key(resource.info().plural, resource.info().group)
 }
 
 /// A transaction that fails if the record has changed since `state`, or if the cluster is frozen.

@@ -24,6 +24,7 @@ use serde::{Deserialize, Serialize};
 use wheelhouse_base::{Moment, Point, Revision};
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::Snapshot;
+use wheelhouse_objects::resource::Catalogue;
 
 use super::order::{self, Stage};
 use super::selection::Selection;
@@ -31,7 +32,6 @@ use super::state::{State, Stored};
 use super::types::Types;
 use super::{Request, json_reply};
 use crate::request::Answer;
-use crate::resource::Catalogue;
 use crate::respond::Reply;
 use writer::Writer;
 

@@ -8,6 +8,8 @@ use wheelhouse_kinds::framework::restore::{Present, Restore, has_condition};
 use wheelhouse_meta::object::Object;
 use wheelhouse_meta::{Reason, Status};
 use wheelhouse_mvcc::{KeyRange, Snapshot};
+use wheelhouse_objects::resource::Resource;
+use wheelhouse_objects::stored::Meta;
 
 use super::owners::Owners;
 use super::{Action, Outcome, Restorer, rules};
@@ -15,8 +17,6 @@ use crate::backup::state::Stored;
 use crate::backup::types::ObjectType;
 use crate::conversion;
 use crate::request::Answer;
-use crate::resource::Resource;
-use crate::stored::Meta;
 
 /// Controllers write to the same objects, above all right after their namespace or owner has returned.
 const MAX_ATTEMPTS: usize = 8;

@@ -4,11 +4,11 @@ use serde_json::Value;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::object::{Object, OwnerRef};
 use wheelhouse_mvcc::Snapshot;
+use wheelhouse_objects::stored::Meta;
 
 use super::Restorer;
 use crate::backup::types::ObjectType;
 use crate::request::Answer;
-use crate::stored::Meta;
 
 #[derive(Default)]
 pub struct Owners {

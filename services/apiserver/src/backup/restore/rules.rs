@@ -5,11 +5,11 @@
 use serde_json::Value;
 use wheelhouse_kinds::framework::restore::{keep, keep_annotations};
 use wheelhouse_meta::object::Object;
+use wheelhouse_objects::resource::Resource;
+use wheelhouse_objects::stored::Meta;
 
 use crate::backup::state::Stored;
 use crate::backup::types::ObjectType;
-use crate::resource::Resource;
-use crate::stored::Meta;
 
 /// Annotations that count rollouts. Going back to an old template is a new rollout.
 const COUNTERS: [&str; 2] = ["deployment.kubernetes.io/revision", "deprecated.daemonset.template.generation"];

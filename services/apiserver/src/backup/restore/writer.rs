@@ -13,6 +13,7 @@ use wheelhouse_base::{Revision, Timestamp};
 use wheelhouse_kinds::framework::deletion::Propagation;
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::{KeyRange, Snapshot};
+use wheelhouse_objects::resource::{Resource, Route, Target};
 
 use crate::backup::Request;
 use crate::backup::state::Stored;
@@ -23,7 +24,6 @@ use crate::registry::{Call, delete, restore};
 use crate::request::path::RequestInfo;
 use crate::request::query::Query;
 use crate::request::{Answer, media};
-use crate::resource::{Resource, Route, Target};
 use crate::security::{AuditTrail, Exchange};
 use crate::server::ApiServer;
 

@@ -3,13 +3,12 @@
 use std::collections::{HashMap, HashSet};
 
 use bytes::Bytes;
+use wheelhouse_objects::definition;
+use wheelhouse_objects::stored::Meta;
 
 use super::Writes;
 use crate::backup::order::annotated_edges;
 use crate::backup::state::Stored;
-use crate::custom::CustomResources;
-use crate::security::Derived;
-use crate::stored::Meta;
 
 /// The effects of one deletion.
 pub struct Cascade {
@@ -60,7 +59,7 @@ fn contents(objects: &[Stored]) -> HashMap<Bytes, Vec<usize>> {
     for (index, object) in objects.iter().enumerate() {
         let of = &object.of;
         let namespace = namespace.filter(|_| of.namespaced).map(|namespace| namespace.of.key("", object.namespace()));
-        let definition = of.builtin.is_none().then(|| format!("{}{}.{}", CustomResources::PREFIX, of.plural, of.group));
+        let definition = of.builtin.is_none().then(|| format!("{}{}.{}", definition::PREFIX, of.plural, of.group));
         for key in namespace.into_iter().chain(definition) {
             contents.entry(key.into()).or_default().push(index);
         }

@@ -21,6 +21,7 @@ use serde_json::Value;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::{KeyValue, Snapshot};
+use wheelhouse_objects::stored;
 
 use self::cascade::{Cascade, meta};
 pub use self::writes::{Target, Writes};
@@ -28,7 +29,6 @@ use super::{Action, Line, Name, Outcome, rules};
 use crate::backup::state::Stored;
 use crate::backup::types::Types;
 use crate::request::Answer;
-use crate::stored;
 
 const NOT_RESTORED: &str = "it is not restored: it had ended, it is a credential, or the cluster maintains it";
 

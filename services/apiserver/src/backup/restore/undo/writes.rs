@@ -10,6 +10,7 @@ use wheelhouse_base::{Moment, Revision};
 use wheelhouse_kinds::backup;
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::KeyValue;
+use wheelhouse_objects::resource::ROOT;
 use wheelhouse_runtime::budget::Charge;
 
 use crate::audit::receipts::{receipt_of, replay};
@@ -17,7 +18,6 @@ use crate::backup::RecallError;
 use crate::backup::restore::{Options, rules};
 use crate::backup::selection::Selection;
 use crate::request::Answer;
-use crate::resource::ROOT;
 use crate::server::ApiServer;
 use crate::transit;
 

@@ -6,10 +6,10 @@ use std::num::NonZeroU32;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use wheelhouse_access::Answer;
 use wheelhouse_mvcc::KeyValue;
 
 use super::{check, repair};
-use crate::request::Answer;
 use crate::resource::Resource;
 
 /// Size at which the table starts over. It then takes 3.4 MB.
@@ -49,13 +49,13 @@ impl Verified {
     }
 
     /// The size that [`Verified::note_transcoded`] recorded.
-    pub(crate) fn protobuf_len(&self, id: RecordId) -> Option<usize> {
+    pub fn protobuf_len(&self, id: RecordId) -> Option<usize> {
         let len = (*self.records.lock().get(&id)?)?;
         Some(len.get() as usize)
     }
 
     /// Records that the whole record was transcoded to a list item of `len` bytes, which proves it intact. Returns whether that was known.
-    pub(crate) fn note_transcoded(&self, id: RecordId, len: usize) -> bool {
+    pub fn note_transcoded(&self, id: RecordId, len: usize) -> bool {
         self.insert(id, u32::try_from(len).ok().and_then(NonZeroU32::new)).is_some()
     }
 
@@ -69,7 +69,7 @@ impl Verified {
     }
 
     /// The key counts because a restore writes many objects in one revision.
-    pub(crate) fn id(&self, resource: &Resource, record: &KeyValue) -> RecordId {
+    pub fn id(&self, resource: &Resource, record: &KeyValue) -> RecordId {
         self.hasher.hash_one(([resource.index as u64, record.mod_revision, record.value.len() as u64], &record.key)).into()
     }
 }

@@ -11,7 +11,7 @@ use std::borrow::Cow;
 use http::Method;
 use wheelhouse_access::{Attributes, FieldRequirement, Target, User, field_selector};
 
-use super::query::Query;
+use crate::query::Query;
 
 /// A request's target in the words of authorization. The parse is purely textual, so that authorization does not depend on what is installed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -149,6 +149,12 @@ impl RequestInfo {
 /// Names that can stand in a path.
 fn is_path_segment(name: &str) -> bool {
     !name.is_empty() && name != "." && name != ".." && !name.contains(['/', '%'])
+}
+
+/// Whether `path` is `root` or lies below it.
+#[inline]
+pub fn is_below(path: &str, root: &str) -> bool {
+    path.strip_prefix(root).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
 /// Whether a method may change something.

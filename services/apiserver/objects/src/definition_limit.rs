@@ -5,12 +5,12 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use wheelhouse_access::Answer;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::field::{ErrorList, FieldError, Path};
 use wheelhouse_mvcc::Snapshot;
 use wheelhouse_mvcc::command::prefix_end;
 
-use crate::request::Answer;
 use crate::resource::Resource;
 
 /// Definitions; admission policies, their bindings, and webhook configurations.
@@ -37,7 +37,7 @@ impl DefinitionLimit {
     }
 
     /// Refuses to store `bytes` under `key` if the object grows and the total would exceed the limit.
-    pub(crate) fn check(&self, resource: &Resource, key: &[u8], bytes: usize, snapshot: &Snapshot) -> Answer<()> {
+    pub fn check(&self, resource: &Resource, key: &[u8], bytes: usize, snapshot: &Snapshot) -> Answer<()> {
         if !PREFIXES.iter().any(|prefix| key.starts_with(prefix)) {
             return Ok(());
         }

@@ -14,7 +14,7 @@ use serde_json::Value;
 use wheelhouse_schema::{ApiTime, Layout, Minor, Scalar, Schema, canonical_quantity, catalog_of};
 
 use crate::resource::Resource;
-use crate::{conversion, stored};
+use crate::stored;
 
 /// Well below the nesting that serde_json parses.
 const MAX_DEPTH: usize = 100;
@@ -73,7 +73,7 @@ pub fn is_intact(resource: &Resource, object: &Value) -> bool {
 
 /// Whether the object that the registry works on shows all that [`Check`] looks at in the store.
 pub fn is_stored_directly(resource: &Resource) -> bool {
-    is_typed(resource) || (resource.is_custom() && !conversion::is_needed(resource))
+    is_typed(resource) || (resource.is_custom() && !resource.has_conversion_webhook())
 }
 
 fn fits(value: &Value, schema: &Schema, depth: usize) -> bool {

@@ -12,13 +12,13 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use wheelhouse_base::Timestamp;
+use wheelhouse_base::{Clock, Timestamp};
 use wheelhouse_mvcc::{Command, Outcome, Snapshot, Txn};
 use wheelhouse_runtime::cpu_time::inherit;
 use wheelhouse_schema::{Gate, Minor};
+use wheelhouse_store::Store;
 
 use crate::frozen;
-use crate::server::ApiServer;
 
 /// Outside `/registry/`, like the usage history.
 pub const REFUSALS_KEY: &str = "/wheelhouse/refusals";
@@ -60,9 +60,13 @@ pub struct Sender<'a> {
     pub id: u64,
 }
 
-/// The counts that one replica has not stored yet. `None` while no task flushes them.
-#[derive(Default)]
-pub struct Refusals(Mutex<Option<Box<Pending>>>);
+/// The counts of one replica.
+pub struct Refusals {
+    store: Arc<dyn Store>,
+    clock: Arc<dyn Clock>,
+    /// What is not stored yet. `None` while no task flushes it.
+    pending: Mutex<Option<Box<Pending>>>,
+}
 
 #[derive(Default)]
 struct Pending {
@@ -73,11 +77,15 @@ struct Pending {
 }
 
 impl Refusals {
+    pub fn new(store: Arc<dyn Store>, clock: Arc<dyn Clock>) -> Arc<Self> {
+        Arc::new(Self { store, clock, pending: Mutex::default() })
+    }
+
     /// Counts a write that `next` would refuse because of `rules`.
-    pub fn count(server: &Arc<ApiServer>, sender: Sender<'_>, next: Minor, rules: &[Gate]) {
-        let mut pending = server.refusals.0.lock();
+    pub fn count(self: &Arc<Self>, sender: Sender<'_>, next: Minor, rules: &[Gate]) {
+        let mut pending = self.pending.lock();
         let pending = pending.get_or_insert_with(|| {
-            tokio::spawn(inherit(flush_until_idle(Arc::downgrade(server))));
+            tokio::spawn(inherit(flush_until_idle(Arc::downgrade(self))));
             Box::default()
         });
         if pending.last_request.replace(sender.id) == Some(sender.id) {
@@ -86,7 +94,7 @@ impl Refusals {
         let mut rules = rules.to_vec();
         rules.sort();
         rules.dedup();
-        let now = server.clock.now();
+        let now = self.clock.now();
         let row = |rule: Gate| Row {
             user: shortened(sender.user),
             agent: shortened(sender.agent),
@@ -100,9 +108,9 @@ impl Refusals {
     }
 
     /// The stored rows and this replica's pending ones, the latest first.
-    pub fn rows(&self, state: &Snapshot, now: Timestamp) -> Vec<Row> {
-        let mut rows = stored(state);
-        let pending = self.0.lock();
+    pub fn rows(&self, now: Timestamp) -> Vec<Row> {
+        let mut rows = stored(&self.store.snapshot());
+        let pending = self.pending.lock();
         let (flushing, waiting) = pending.as_ref().map_or((&[][..], &[][..]), |pending| (&pending.flushing[..], &pending.rows[..]));
         // The flush may have committed already.
         let unstored: Vec<Row> = flushing.iter().filter(|new| !rows.iter().any(|row| row.is_like(new) && row.last >= new.last)).cloned().collect();
@@ -112,7 +120,7 @@ impl Refusals {
 
     /// Takes the pending rows for a flush. `None` ends the task.
     fn begin_flush(&self) -> Option<Vec<Row>> {
-        let mut guard = self.0.lock();
+        let mut guard = self.pending.lock();
         guard.take_if(|pending| pending.rows.is_empty());
         let pending = guard.as_mut()?;
         pending.flushing = std::mem::take(&mut pending.rows);
@@ -120,7 +128,7 @@ impl Refusals {
     }
 
     fn end_flush(&self, is_stored: bool, now: Timestamp) {
-        if let Some(pending) = self.0.lock().as_mut() {
+        if let Some(pending) = self.pending.lock().as_mut() {
             let flushed = std::mem::take(&mut pending.flushing);
             merge(&mut pending.rows, flushed.into_iter().filter(|_| !is_stored), now);
         }
@@ -133,26 +141,29 @@ impl Row {
     }
 }
 
-async fn flush_until_idle(server: Weak<ApiServer>) {
+async fn flush_until_idle(refusals: Weak<Refusals>) {
     loop {
-        let Some(server) = server.upgrade() else { return };
-        let Some(rows) = server.refusals.begin_flush() else { return };
-        let is_stored = store(&server, rows).await;
-        server.refusals.end_flush(is_stored, server.clock.now());
-        drop(server);
+        let Some(refusals) = refusals.upgrade() else { return };
+        let Some(rows) = refusals.begin_flush() else { return };
+        let is_stored = store(&refusals, rows).await;
+        refusals.end_flush(is_stored, refusals.clock.now());
+        drop(refusals);
         tokio::time::sleep(FLUSH_INTERVAL).await;
     }
 }
 
 /// Adds rows to the record. Returns whether that certainly succeeded.
-async fn store(server: &ApiServer, new: Vec<Row>) -> bool {
+async fn store(refusals: &Refusals, new: Vec<Row>) -> bool {
     for _ in 0..FLUSH_ATTEMPTS {
-        let Ok(state) = server.storage.linearizable().await else { return false };
+        let Ok(state) = refusals.store.barrier().await else { return false };
+        if frozen::is_frozen(&state) {
+            return false;
+        }
         let mut rows = stored(&state);
-        merge(&mut rows, new.clone(), server.clock.now());
+        merge(&mut rows, new.clone(), refusals.clock.now());
         let revision = state.get(REFUSALS_KEY.as_bytes()).map_or(0, |record| record.mod_revision);
         let txn = Txn::default().if_mod_revision(REFUSALS_KEY, revision).put(REFUSALS_KEY, serde_json::json!(rows).to_string());
-        match server.store().commit(Command::Txn { txn: frozen::unless_frozen(txn), fence: None }).await {
+        match refusals.store.commit(Command::Txn { txn: frozen::unless_frozen(txn), fence: None }).await {
             Ok(Outcome::Txn(outcome)) if !outcome.succeeded => {}
             Ok(_) => return true,
             // Also after an unknown outcome: to count twice does less harm than to miss a client.

@@ -1,57 +1,14 @@
-//! While a cluster's objects are being replaced, by a restore or an import, its store holds a marker.
-//!
-//! Such a change takes many transactions, and no client may see or write the states between them. The marker is replicated, so every replica
-//! refuses requests, the host runs no controllers, and the next leader knows that the work is unfinished.
-//!
-//! | A request that began before the marker | Is stopped by |
-//! |---|---|
-//! | reads | `check` of the snapshot that it reads |
-//! | writes | `unless_frozen`, a compare in its transaction |
-//! | watches | `Freezes`, before each event and bookmark |
+//! Finds the frozen periods and the changes of the minor in a replica's history.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 use wheelhouse_base::Revision;
-use wheelhouse_base::phrases::BEING_IMPORTED;
-use wheelhouse_meta::Status;
-use wheelhouse_mvcc::{Snapshot, Txn};
+use wheelhouse_mvcc::Snapshot;
+use wheelhouse_objects::frozen::{KEY, is_frozen};
+use wheelhouse_objects::version;
 use wheelhouse_store::Store;
-
-use crate::request::Answer;
-use crate::server::RETRY_AFTER_REFUSAL;
-use crate::storage::with_retry;
-use crate::version;
-
-/// The marker's key. A restore and an import each define their own value.
-pub const KEY: &str = "/wheelhouse/frozen";
-
-/// An import freezes the cluster and then sends its objects.
-const IMPORT_PATH: &str = "/wheelhouse/import";
-
-pub fn is_frozen(state: &Snapshot) -> bool {
-    state.get(KEY.as_bytes()).is_some()
-}
-
-/// Refuses a request to a frozen cluster with a 503 that clients retry.
-pub(crate) fn check(state: &Snapshot) -> Answer<()> {
-    if !is_frozen(state) {
-        return Ok(());
-    }
-    let work = if crate::import::is_open(state) { BEING_IMPORTED } else { "the cluster is being restored" };
-    Err(with_retry(Status::service_unavailable(format!("{work}; try again shortly")), RETRY_AFTER_REFUSAL).into())
-}
-
-/// Whether a frozen cluster serves this path.
-pub(crate) fn is_exempt(path: &str) -> bool {
-    path.strip_prefix(IMPORT_PATH).is_some_and(|rest| rest.is_empty() || rest.starts_with('/')) || crate::audit::is_host_route(path)
-}
-
-/// Makes a transaction fail if the marker is committed before it, even if this replica has not applied the marker yet.
-pub(crate) fn unless_frozen(txn: Txn) -> Txn {
-    txn.if_mod_revision(KEY, 0)
-}
 
 /// Tells a replica's watches whether the cluster was frozen since they began.
 ///
@@ -59,7 +16,7 @@ pub(crate) fn unless_frozen(txn: Txn) -> Txn {
 /// revision searches the new history for the marker, and the others only load two numbers. The same search finds a change of the cluster's
 /// minor, so that watches pay nothing more for that.
 #[derive(Default)]
-pub(crate) struct Freezes {
+pub struct Freezes {
     searched: AtomicU64,
     /// The last revision up to `searched` that had the marker or removed it.
     last: AtomicU64,

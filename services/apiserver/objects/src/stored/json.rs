@@ -4,7 +4,7 @@
 
 use serde_json::Value;
 
-pub(crate) fn push_value(out: &mut Vec<u8>, value: &Value) {
+pub fn push_value(out: &mut Vec<u8>, value: &Value) {
     match value {
         Value::String(text) => push_string(out, text),
         Value::Object(fields) if fields.is_empty() => out.extend_from_slice(b"{}"),
@@ -30,7 +30,7 @@ pub(crate) fn push_value(out: &mut Vec<u8>, value: &Value) {
     }
 }
 
-pub(crate) fn push_string(out: &mut Vec<u8>, text: &str) {
+pub fn push_string(out: &mut Vec<u8>, text: &str) {
     if needs_escapes(text.as_bytes()) {
         return serde_json::to_writer(out, text).expect("a Vec takes every byte");
     }

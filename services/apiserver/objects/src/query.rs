@@ -2,9 +2,8 @@
 //!
 //! Booleans are lenient (`watch=maybe` is true, `watch=0` and `watch=false` are not), integers are strict and answer Go's `strconv` text.
 
+use wheelhouse_access::Answer;
 use wheelhouse_meta::Status;
-
-use super::Answer;
 
 /// Decoded `name=value` pairs in the order sent.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

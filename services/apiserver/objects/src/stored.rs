@@ -11,7 +11,7 @@
 //!
 //! Custom resources can lie in the store in several versions, so each says in which: `"apiVersion"` is the first thing after their metadata.
 
-pub(crate) mod json;
+pub mod json;
 
 use std::collections::BTreeMap;
 
@@ -19,6 +19,7 @@ use bytes::Bytes;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use wheelhouse_base::Revision;
+use wheelhouse_kinds::backup::{Backup, Meaning};
 use wheelhouse_schema::scan::Scanner;
 use wheelhouse_schema::{Schema, Wording};
 
@@ -91,6 +92,7 @@ pub fn push_header(out: &mut Vec<u8>, api_version: &str, kind: &str, revision: R
 }
 
 /// What stands before the value of a list's item, after its opening brace.
+#[inline]
 fn push_item_header(out: &mut Vec<u8>, revision: Revision, value: &[u8]) {
     out.extend_from_slice(b"\"metadata\":{");
     if revision != 0 {
@@ -112,6 +114,7 @@ pub fn push_object(out: &mut Vec<u8>, api_version: &str, kind: &str, revision: R
 }
 
 /// Appends an item of a list, which has no kind and no version.
+#[inline]
 pub fn push_item(out: &mut Vec<u8>, revision: Revision, value: &[u8]) {
     out.reserve(value.len() + 64);
     out.push(b'{');
@@ -191,7 +194,7 @@ pub fn labels(value: &[u8]) -> BTreeMap<String, String> {
 }
 
 /// The start of a stored value, up to the closing brace of its metadata. Empty if it is corrupt.
-pub(crate) fn metadata_part(value: &[u8]) -> &[u8] {
+pub fn metadata_part(value: &[u8]) -> &[u8] {
     &value[..metadata_end(value).unwrap_or(0)]
 }
 
@@ -203,6 +206,11 @@ pub fn metadata_json(value: &[u8], revision: Revision) -> Vec<u8> {
     out.drain(..b"\"metadata\":".len());
     out.extend_from_slice(&value[..end]);
     out
+}
+
+/// What a stored value of this kind means to a backup.
+pub fn meaning(kind: &Backup, value: &[u8]) -> Meaning {
+    kind.meaning_of(&read_metadata(value).unwrap_or_default())
 }
 
 fn read_metadata<T: serde::de::DeserializeOwned>(value: &[u8]) -> Result<T, CorruptValue> {

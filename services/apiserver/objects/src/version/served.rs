@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use wheelhouse_access::Answer;
 use wheelhouse_base::Revision;
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::KeyRange;
@@ -11,7 +12,6 @@ use wheelhouse_schema::{Gate, Minor};
 use wheelhouse_store::{Changes, Store, Watch, WatchError};
 
 use super::{KEY, Record, Unreadable, minor_of};
-use crate::request::Answer;
 
 /// After this timeout a request continues under the applied minor, so that a replica without a leader still serves what it can.
 const BARRIER_TIMEOUT: Duration = Duration::from_secs(2);

@@ -17,17 +17,17 @@ use std::fmt::Write;
 use bytes::Bytes;
 use serde::de::DeserializeSeed;
 use serde_json::Value;
+use wheelhouse_access::Answer;
 use wheelhouse_meta::Status;
 use wheelhouse_schema::scan::{Scanner, Token};
 use wheelhouse_schema::{MAX_PROBLEMS, Schema, catalog};
 
-use crate::request::Answer;
 use crate::resource::Resource;
 use crate::stored;
 use check::{Check, is_of_another_minor};
 pub use check::{compare, is_intact, is_stored_directly, is_typed};
 pub use verified::Verified;
-pub(crate) use verified::{ById, RecordId};
+pub use verified::{ById, RecordId};
 
 /// The deepest nesting that serde_json parses.
 const MAX_NESTING: usize = 127;

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use http::Method;
 use rustc_hash::FxHashMap;
 use serde_json::Value;
+use wheelhouse_access::Answer;
 use wheelhouse_kinds::backup::{self, Backup};
 use wheelhouse_kinds::framework::strategy::Strategy;
 use wheelhouse_kinds::kind::OtherVersion;
@@ -18,12 +19,14 @@ use wheelhouse_meta::Status;
 use wheelhouse_meta::gvk::{GroupKind, GroupResource};
 use wheelhouse_schema::{Minor, Schema, Wording, catalog_of};
 
-use crate::request::Answer;
-use crate::request::path::RequestInfo;
+use crate::path::RequestInfo;
 use crate::stored;
 
 /// Where the store keeps objects and what belongs to them.
 pub const ROOT: &str = "/registry/";
+
+/// Every cluster has this key and cannot delete it.
+pub const DEFAULT_NAMESPACE: &str = "/registry/core/namespaces/default";
 
 /// Each minor's resources have indexes of their own, so nothing that was cached for one minor is found under another.
 const INDEXES_PER_MINOR: usize = 1 << 16;
@@ -53,13 +56,13 @@ pub struct Resource {
     pub schema: Schema,
     pub stored_schema: Schema,
     /// The object with nothing set, which a create is compared with. Built at first use.
-    pub(crate) empty: OnceLock<Value>,
+    pub empty: OnceLock<Value>,
     /// `/registry/apps/deployments/`
     prefix: String,
     /// Set where a definition names it.
     list_kind: Option<String>,
     /// The fields that a custom resource's columns and selectors read, if they are known.
-    pub(crate) inputs: Option<Vec<String>>,
+    pub inputs: Option<Vec<String>>,
 }
 
 impl Resource {
@@ -68,7 +71,7 @@ impl Resource {
         Self { storage_index, ..Self::new(minor, index, entry) }
     }
 
-    pub(crate) fn with_list_kind(self, list_kind: Option<String>) -> Self {
+    pub fn with_list_kind(self, list_kind: Option<String>) -> Self {
         Self { list_kind, ..self }
     }
 
@@ -102,21 +105,24 @@ impl Resource {
         }
     }
 
+    #[inline]
     pub fn info(&self) -> &KindInfo {
         self.entry.info()
     }
 
     /// The kind of a stored resource. Only virtual resources have none, and they never reach the registry.
+    #[inline]
     pub fn kind(&self) -> &Arc<dyn Kind> {
         self.entry.kind().expect("the router hands only stored resources to the registry")
     }
 
     /// The kind's hooks; the defaults for a resource that stores nothing.
+    #[inline]
     pub fn strategy(&self) -> &Strategy {
         self.entry.kind().map_or(&Strategy::DEFAULT, |kind| kind.strategy())
     }
 
-    pub(crate) fn backup(&self) -> Backup {
+    pub fn backup(&self) -> Backup {
         backup::of(self.info().group, self.info().plural)
     }
 
@@ -124,10 +130,12 @@ impl Resource {
         self.entry.kind().is_some()
     }
 
+    #[inline]
     pub fn namespaced(&self) -> bool {
         self.info().scope == Scope::Namespaced
     }
 
+    #[inline]
     pub fn other_version(&self) -> Option<&OtherVersion> {
         self.entry.other_version()
     }
@@ -148,8 +156,14 @@ impl Resource {
     }
 
     /// Whether the cluster defined it.
+    #[inline]
     pub fn is_custom(&self) -> bool {
         self.entry.kind().is_some_and(|kind| kind.is_custom())
+    }
+
+    /// Whether its versions differ by more than their names, so that a webhook converts them.
+    pub fn has_conversion_webhook(&self) -> bool {
+        self.entry.kind().is_some_and(|kind| kind.conversion().is_some())
     }
 
     /// Defaults of the served version.
@@ -167,7 +181,7 @@ impl Resource {
         wheelhouse_schema::normalise(object, &self.schema);
     }
 
-    /// From the served version to the one that the registry works in, in place. That of custom resources is the served one ([`crate::conversion`]).
+    /// From the served version to the one that the registry works in, in place. That of custom resources is the served one.
     pub fn to_stored(&self, object: &mut Value) {
         if let Some(other) = self.other_version() {
             (other.to_stored)(object);
@@ -234,7 +248,7 @@ impl Resource {
 }
 
 /// The Go package of a group's internal types, which Kubernetes' errors name.
-pub(crate) fn go_package(group: &str) -> &str {
+pub fn go_package(group: &str) -> &str {
     match group.split('.').next().unwrap_or("") {
         "" | "events" => "core",
         first => first,
@@ -242,12 +256,12 @@ pub(crate) fn go_package(group: &str) -> &str {
 }
 
 /// The prefix of a kind's keys: `/registry/apps/deployments/`.
-pub(crate) fn prefix_of(info: &KindInfo) -> String {
+pub fn prefix_of(info: &KindInfo) -> String {
     let folder = if info.group.is_empty() { "core" } else { info.group };
     format!("{ROOT}{folder}/{}/", info.plural)
 }
 
-pub(crate) fn api_version(group: &str, version: &str) -> String {
+pub fn api_version(group: &str, version: &str) -> String {
     if group.is_empty() { version.to_owned() } else { format!("{group}/{version}") }
 }
 
@@ -306,8 +320,8 @@ impl Catalogue {
     }
 
     /// Each stored kind once, in its stored version.
-    pub(crate) fn stored_kinds(&self) -> impl Iterator<Item = &Resource> {
-        self.resources.iter().map(Arc::as_ref).filter(|resource| resource.is_stored() && resource.other_version().is_none())
+    pub fn stored_kinds(&self) -> impl Iterator<Item = &Arc<Resource>> {
+        self.resources.iter().filter(|resource| resource.is_stored() && resource.other_version().is_none())
     }
 
     pub fn find(&self, group: &str, version: &str, plural: &str) -> Option<&Arc<Resource>> {
@@ -316,7 +330,7 @@ impl Catalogue {
 
     /// The stored version of a resource.
     pub fn stored(&self, group: &str, plural: &str) -> Option<&Arc<Resource>> {
-        self.resources.iter().find(|r| r.is_stored() && r.other_version().is_none() && r.is(group, plural))
+        self.stored_kinds().find(|r| r.is(group, plural))
     }
 
     pub fn by_kind(&self, group: &str, version: &str, kind: &str) -> Option<&Arc<Resource>> {
