@@ -29,7 +29,7 @@ const LAYERS: &[(u8, &[&str])] = &[
     (1, &["wheelhouse-kinds", "wheelhouse-pki", "wheelhouse-access", "wheelhouse-mvcc", "wheelhouse-etcd-file", "wheelhouse-tenant-types"]),
     (2, &["wheelhouse-runtime", "wheelhouse-client", "wheelhouse-store", "wheelhouse-rocks", "wheelhouse-net", "wheelhouse-streaming"]),
     (3, &["wheelhouse-replication", "wheelhouse-archive", "wheelhouse-etcd", "wheelhouse-controllers", "wheelhouse-tenant-client"]),
-    (3, &["wheelhouse-audit-log", "wheelhouse-objects"]),
+    (3, &["wheelhouse-audit-log", "wheelhouse-objects", "wheelhouse-maintenance"]),
     (
         4,
         &[
@@ -234,7 +234,7 @@ fn the_generic_registry_names_no_kind() {
 
 #[test]
 fn restores_and_imports_name_no_kind() {
-    let mut found = ["../services/apiserver/src/backup", "../services/apiserver/src/import"].map(mentions_of_kinds).concat();
+    let mut found = ["../services/apiserver/maintenance/src/backup", "../services/apiserver/maintenance/src/import"].map(mentions_of_kinds).concat();
     // These two modules find any kind, and that file lists API versions that no kind serves.
     found.retain(|line| !line.ends_with(": backup") && !line.ends_with(": registry") && !line.contains("import/versions.rs"));
     assert!(found.is_empty(), "add a hook to Restore or Import instead:\n{}", found.join("\n"));

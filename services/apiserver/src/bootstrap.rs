@@ -17,8 +17,9 @@ use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use serde_json::{Value, json};
 use wheelhouse_access::bootstrap::{Change, Operation, plan_in, policy_text};
-use wheelhouse_client::{Client, ClientError, Identity};
+use wheelhouse_client::{Client, Identity};
 use wheelhouse_kinds::core::service::ranges::DEFAULT_RANGE;
+pub use wheelhouse_maintenance::version::BootstrapError;
 use wheelhouse_meta::GroupResource;
 use wheelhouse_meta::time::rfc3339;
 use wheelhouse_mvcc::{Snapshot, Txn};
@@ -62,15 +63,6 @@ const SYSTEM_PRIORITIES: [(&str, i64, &str); 2] = [
     ),
     ("system-node-critical", 2_000_001_000, "Used for system critical pods that must not be moved from their current node."),
 ];
-
-/// A step that failed; the ones before it are done, and running again does the rest.
-#[derive(Debug, thiserror::Error)]
-#[error("failed to create {what}")]
-pub struct BootstrapError {
-    what: String,
-    #[source]
-    source: ClientError,
-}
 
 /// Whether a cluster has been through [`run`].
 pub fn is_done(snapshot: &Snapshot) -> bool {

@@ -10,9 +10,8 @@ use wheelhouse_access::User;
 use wheelhouse_meta::Status;
 
 use crate::body::Body;
-use crate::nonresource::page_not_found;
 use crate::request::Answer;
-use crate::respond::Reply;
+use crate::respond::{Reply, page_not_found};
 use crate::server::ApiServer;
 
 const PATH: &str = "/wheelhouse/agent";

@@ -81,7 +81,7 @@ pub async fn answer(server: &ApiServer, endpoint: Endpoint<'_>, query: &Query) -
         // `/livez` itself leaves out the store, because a restart does not bring back a quorum.
         let kind = if check.starts_with(HOOK) || check == "etcd" { Kind::Ready } else { endpoint.kind };
         if !kind.checks().contains(&check) {
-            return crate::nonresource::page_not_found();
+            return crate::respond::page_not_found();
         }
         return match run(server, check).await {
             Ok(()) => Reply::text("ok"),

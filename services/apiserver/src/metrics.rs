@@ -12,6 +12,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use wheelhouse_access::authn::legacy_use::Class;
 use wheelhouse_base::Timestamp;
+use wheelhouse_maintenance::scrape::SLI;
 use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::budget::Account;
 use wheelhouse_runtime::metrics::{Collection, Counter, Gauge, Histogram, Labels};
@@ -23,9 +24,6 @@ pub use security::PodVerdict;
 
 /// Upstream's buckets, fewer of them.
 const SECONDS: &[f64] = &[0.005, 0.025, 0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1.0, 2.0, 5.0, 15.0, 60.0];
-
-/// Availability rules read the buckets 1, 5 and 30.
-const SLI_SECONDS: &[f64] = &[0.05, 0.1, 0.2, 0.4, 1.0, 2.0, 5.0, 10.0, 30.0, 60.0];
 
 const WAIT_SECONDS: &[f64] = &[0.0, 0.005, 0.02, 0.05, 0.1, 0.2, 0.5, 1.0, 2.0, 5.0, 10.0, 15.0];
 
@@ -53,7 +51,6 @@ const EXPIRY_SECONDS: &[f64] = &[
 /// Label sets of one family. A busy cluster with a hundred custom resources uses about half.
 const MAX_LABEL_SETS: usize = 2000;
 
-pub const REQUESTS: &str = "apiserver_request_total";
 pub const SLI: &str = "apiserver_request_sli_duration_seconds";
 
 pub struct ServerMetrics {

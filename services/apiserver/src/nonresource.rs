@@ -1,8 +1,9 @@
 //! Paths outside the API groups: discovery, OpenAPI, version, health, metrics, issuer documents.
 
 use http::header::HeaderValue;
-use http::{Method, StatusCode, header, request};
+use http::{Method, header, request};
 use serde_json::json;
+use wheelhouse_maintenance::{scrape, usage_history};
 use wheelhouse_meta::Status;
 use wheelhouse_schema::{Gate, Minor};
 
@@ -10,10 +11,11 @@ use crate::aggregation;
 use crate::discovery::extra::ExtraGroups;
 use crate::discovery::{self, Others};
 use crate::health;
+use crate::maintenance::scrape::scrape;
 use crate::request::path::RequestInfo;
 use crate::request::query::Query;
 use crate::request::{Answer, host, media};
-use crate::respond::Reply;
+use crate::respond::{Reply, page_not_found};
 use crate::server::ApiServer;
 
 /// Verifiers may keep the issuer's documents this long; upstream's value.
@@ -45,8 +47,8 @@ pub async fn serve(server: &ApiServer, minor: Minor, parts: &request::Parts, inf
         "/version" | "/version/" => return Ok(discovery::version(minor)),
         "/statusz" if minor.has(Gate::ComponentStatusz) => return crate::zpages::statusz(server, minor, headers),
         "/flagz" if minor.has(Gate::ComponentFlagz) => return crate::zpages::flagz(server, headers),
-        "/metrics" | "/metrics/slis" => return crate::scrape::answer(server, path, query).await,
-        crate::usage_history::PATH => return Ok(Reply::ok(media::JSON, server.usage_history.report(&server.store().snapshot()).to_string())),
+        "/metrics" | "/metrics/slis" => return Ok(Reply::ok(scrape::CONTENT_TYPE, scrape(server).answer(path, query).await?)),
+        usage_history::PATH => return Ok(Reply::ok(media::JSON, server.usage_history.report(&server.store().snapshot()).to_string())),
         crate::nodes::tunnels::SOURCES_PATH => return Ok(Reply::ok(media::JSON, json!(server.nodes().tunnels().sources()).to_string())),
         "/openid/v1/jwks" | "/openid/v1/jwks/" => return Ok(issuer("application/jwk-set+json", server.security.jwks().to_string())),
         "/.well-known/openid-configuration" | "/.well-known/openid-configuration/" => {
@@ -86,9 +88,4 @@ async fn known(server: &ApiServer, minor: Minor, path: &str) -> bool {
 
 fn issuer(content_type: &'static str, body: String) -> Reply {
     Reply::ok(content_type, body).with_header(header::CACHE_CONTROL, HeaderValue::from_static(ISSUER_CACHE))
-}
-
-/// What Go's mux says about a path that nobody serves.
-pub fn page_not_found() -> Reply {
-    Reply::new(StatusCode::NOT_FOUND, "text/plain; charset=utf-8", "404 page not found\n".to_owned())
 }

@@ -129,3 +129,8 @@ pub fn yaml(json: &[u8]) -> Bytes {
     let value: serde_json::Value = serde_json::from_slice(json).unwrap_or_default();
     crate::yaml::to_string(&value).into()
 }
+
+/// What Go's mux says about a path that nobody serves.
+pub fn page_not_found() -> Reply {
+    Reply::new(StatusCode::NOT_FOUND, "text/plain; charset=utf-8", "404 page not found\n".to_owned())
+}

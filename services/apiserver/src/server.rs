@@ -29,14 +29,19 @@ use wheelhouse_access::{Decision, User, authn};
 use wheelhouse_base::{Clock, SystemClock, Timestamp};
 use wheelhouse_client::Identity;
 use wheelhouse_kinds::registry::{Profile, Registry};
+use wheelhouse_maintenance::backup::Past;
+use wheelhouse_maintenance::scrape::Source;
+use wheelhouse_maintenance::usage_history::UsageHistory;
+use wheelhouse_maintenance::version::routes;
+use wheelhouse_maintenance::{Catalogues, Cluster, backup, import};
 use wheelhouse_meta::Status;
 use wheelhouse_meta::duration::GoDuration;
 use wheelhouse_mvcc::Fence;
 use wheelhouse_objects::definition_limit::DefinitionLimit;
 use wheelhouse_objects::frozen;
-use wheelhouse_objects::resource::{Catalogue, Resource};
+use wheelhouse_objects::resource::Catalogue;
 use wheelhouse_objects::status::RETRY_AFTER_REFUSAL;
-use wheelhouse_objects::version::{Refusals, Served, Unreadable};
+use wheelhouse_objects::version::{Record, Refusals, Served, Unreadable};
 use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::boxed::BoxFuture;
 use wheelhouse_runtime::budget::Account;
@@ -52,7 +57,6 @@ use crate::audit::{self, HostRoutes, StreamPermit};
 use crate::body::Body;
 use crate::config::Config;
 use crate::connection::Origin;
-use crate::conversion;
 use crate::custom::{self, CustomResources};
 use crate::discovery::Documents;
 use crate::discovery::extra::{ExtraGroup, ExtraGroups, METRICS_GROUP, metrics_versions};
@@ -69,15 +73,15 @@ use crate::request::Answer;
 use crate::request::media;
 use crate::request::path::{RequestInfo, is_below, is_mutating};
 use crate::request::query::Query;
-use crate::respond::{Reply, status_response};
+use crate::respond::{Reply, page_not_found, status_response};
 use crate::security::derived::View;
 use crate::security::{self, AuditTrail, Exchange, Members, Security, Unanswered};
 use crate::storage::Storage;
-use crate::version;
 use crate::watch::bookmarks::Schedule;
 use crate::watch::cache::EventCache;
 use crate::webhooks::Webhooks;
-use crate::{backup, dispatch, health, heavy, json_layout, nonresource, transit};
+use crate::{conversion, maintenance};
+use crate::{dispatch, health, heavy, json_layout, nonresource, transit};
 
 /// A list weighs a seat for so many bytes, and never more than so many seats.
 const BYTES_PER_SEAT: usize = 100_000;
@@ -127,11 +131,11 @@ impl Shared {
     pub(crate) fn documents_of(&self, minor: Minor) -> &Documents {
         self.documents[minor.index()].get_or_init(|| Documents::new(self.catalogue_of(minor)))
     }
+}
 
-    /// The stored kinds that `to` has and `from` lacks.
-    pub(crate) fn kinds_added(&self, from: Minor, to: Minor) -> Vec<&Resource> {
-        let from = self.catalogue_of(from);
-        self.catalogue_of(to).stored_kinds().map(Arc::as_ref).filter(|new| from.stored(new.info().group, new.info().plural).is_none()).collect()
+impl Catalogues for Shared {
+    fn of(&self, minor: Minor) -> &Catalogue {
+        self.catalogue_of(minor)
     }
 }
 
@@ -158,7 +162,7 @@ pub struct ApiServer {
     /// What conversion webhooks made of custom resources.
     pub(crate) converted: conversion::Cache,
     pub(crate) metrics: ServerMetrics,
-    pub(crate) scrape_source: OnceLock<Box<dyn crate::scrape::Source>>,
+    pub(crate) scrape_source: OnceLock<Box<dyn Source>>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) started: Timestamp,
     draining: watch::Sender<bool>,
@@ -167,9 +171,9 @@ pub struct ApiServer {
     streams: Account,
     connections: Account,
     definition_limit: DefinitionLimit,
-    pub usage_history: crate::usage_history::UsageHistory,
+    pub usage_history: UsageHistory,
     nodes: Nodes,
-    past: OnceLock<Arc<dyn crate::backup::Past>>,
+    past: OnceLock<Arc<dyn Past>>,
     pub(crate) host_routes: OnceLock<Arc<dyn HostRoutes>>,
     pub(crate) downloads: OnceLock<Arc<dyn crate::downloads::Downloads>>,
     held: AtomicBool,
@@ -242,6 +246,11 @@ impl ApiServer {
         Ok(self.shared.catalogue_of(self.minor()?))
     }
 
+    /// What maintenance gets of this server.
+    pub(crate) fn cluster(&self) -> Cluster<'_> {
+        Cluster { store: &**self.store(), catalogues: &*self.shared, clock: &*self.clock, cpu: &self.cpu }
+    }
+
     pub fn shared(&self) -> &Arc<Shared> {
         &self.shared
     }
@@ -308,11 +317,11 @@ impl ApiServer {
     }
 
     /// Sets the source of the cluster's past states, once.
-    pub fn set_past(&self, past: Arc<dyn crate::backup::Past>) {
+    pub fn set_past(&self, past: Arc<dyn Past>) {
         self.past.get_or_init(|| past);
     }
 
-    pub fn past(&self) -> Option<&Arc<dyn crate::backup::Past>> {
+    pub fn past(&self) -> Option<&Arc<dyn Past>> {
         self.past.get()
     }
 
@@ -564,11 +573,11 @@ impl ApiServer {
             return Box::pin(within(self.config.limits.request_timeout, work)).await;
         }
         self.security.auditor.begin(incoming.trail, *incoming.exchange).await?;
-        if crate::import::is_route(&incoming.info.path) {
-            crate::import::authorize(&authenticated)?;
+        if incoming.info.path.starts_with(import::PATH) {
+            import::authorize(&authenticated)?;
             let work = async {
                 let (bytes, _charge) = transit::read_body(incoming.parts, body, &self.transit).await?;
-                crate::import::serve(self, incoming.catalogue, &incoming.parts.method, &incoming.info.path, &bytes).await
+                maintenance::import(self, incoming.catalogue, &incoming.parts.method, &incoming.info.path, &bytes).await
             };
             // Boxed, so that the futures of all other requests do not grow.
             return Box::pin(within(self.config.limits.request_timeout, work)).await;
@@ -669,7 +678,7 @@ impl ApiServer {
         self.metrics.all()
     }
 
-    fn observe_requests(&self) {
+    pub(crate) fn observe_requests(&self) {
         self.metrics.long_running(self.streams.used());
         self.flow.observe(&self.metrics);
         self.metrics.budget("transit", &self.transit);
@@ -683,7 +692,7 @@ impl ApiServer {
         self.metrics.store_revision(snapshot.revision());
         let memory = snapshot.memory();
         self.metrics.storage_size(memory.live + memory.history);
-        let Ok(record) = version::Record::of(&snapshot) else { return };
+        let Ok(record) = Record::of(&snapshot) else { return };
         // After a rollback, the gauges of the vanished kinds follow the sweep.
         for resource in self.shared.catalogue_of(record.previous.unwrap_or(record.minor).max(record.minor)).stored_kinds() {
             let prefix = resource.key_prefix("");
@@ -770,7 +779,7 @@ impl ApiServer {
     ) -> Answer<Reply> {
         let (info, parts, catalogue) = (incoming.info, incoming.parts, incoming.catalogue);
         if info.path.starts_with("//") {
-            return Ok(nonresource::page_not_found());
+            return Ok(page_not_found());
         }
         if compiled.is_none()
             && let Some(backend) = aggregation::backend(self, catalogue, info)
@@ -785,13 +794,13 @@ impl ApiServer {
                 let upgrade = parts.extensions.get::<OnUpgrade>().cloned();
                 return accept::answer(self, &info.path, &parts.headers, user, incoming.origin.peer(), upgrade);
             }
-            if backup::is_route(&info.path) {
+            if is_below(&info.path, backup::PATH) {
                 let Incoming { query, warnings, trail, .. } = *incoming;
-                let request = backup::Request { server: self, catalogue, user, query, body, warnings, trail };
-                return Box::pin(backup::serve(request, &parts.method, &info.path)).await;
+                let writer = maintenance::Writer { server: self, user, warnings, trail, revision: 0.into() };
+                return Box::pin(maintenance::backup(writer, catalogue, &parts.method, &info.path, query, body)).await;
             }
-            if version::routes::is_route(&info.path) {
-                return Box::pin(version::routes::serve(self, &parts.method, &info.path, incoming.query)).await;
+            if is_below(&info.path, routes::PATH) {
+                return routes::serve(self.cluster(), &self.refusals, &parts.method, &info.path, incoming.query).await.map(Reply::from);
             }
             return Box::pin(nonresource::serve(self, catalogue.minor(), parts, info, incoming.query)).await;
         }
@@ -806,7 +815,7 @@ impl ApiServer {
                 Some(route) => route.inspect(|_| incoming.counted.is_custom.store(true, Ordering::Relaxed))?,
                 // Where a group is known, its router answers; where not, nobody's does.
                 None if catalogue.knows(&info.group) => return Err(Status::path_not_found().into()),
-                None => return Ok(nonresource::page_not_found()),
+                None => return Ok(page_not_found()),
             }
         };
         let call = Call {
@@ -874,7 +883,7 @@ pub struct Streaming {
 
 /// Whether the path is one of this server's own routes, which read the whole cluster.
 fn is_for_admins(info: &RequestInfo) -> bool {
-    !info.is_resource && (backup::is_route(&info.path) || version::routes::is_route(&info.path))
+    !info.is_resource && (is_below(&info.path, backup::PATH) || is_below(&info.path, routes::PATH))
 }
 
 fn is_review(info: &RequestInfo) -> bool {

@@ -24,9 +24,9 @@ use wheelhouse_base::Revision;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::gvk::GroupResource;
 use wheelhouse_mvcc::{Command, Fence, Footprint, KeyValue, Outcome, Snapshot, Txn, TxnOutcome};
-use wheelhouse_objects::frozen;
 use wheelhouse_objects::repair::Verified;
-use wheelhouse_objects::status::{read_status, txn_outcome};
+use wheelhouse_objects::status::txn_outcome;
+use wheelhouse_objects::{frozen, reads};
 use wheelhouse_runtime::budget::Account;
 use wheelhouse_runtime::cpu::CpuShare;
 use wheelhouse_store::{CommitError, Store};
@@ -38,9 +38,6 @@ pub use freezes::Freezes;
 pub use pins::Pinned;
 use pins::Pins;
 pub use unknown_outcome::Receipt;
-
-/// How long a read waits for this replica to reach the revision asked for; upstream's watch cache waits as long.
-const CATCH_UP: Duration = Duration::from_secs(3);
 
 /// Remembered snapshots per cluster. Each pins the records that changed since, so there are few.
 const REMEMBERED: usize = 8;
@@ -107,15 +104,15 @@ impl Storage {
 
     /// Like [`local`](Self::local), for a state that a client will see. Like the reads below, it refuses a [`frozen`] one.
     pub fn any(&self) -> Answer<Snapshot> {
-        unfrozen(self.local())
+        reads::unfrozen(self.local())
     }
 
-    pub async fn linearizable(&self) -> Answer<Snapshot> {
-        unfrozen(self.store.barrier().await.map_err(|error| Box::new(read_status(&error)))?)
+    pub fn linearizable(&self) -> impl Future<Output = Answer<Snapshot>> {
+        reads::linearizable(&*self.store)
     }
 
-    pub async fn at_least(&self, revision: Revision) -> Answer<Snapshot> {
-        unfrozen(self.store.wait_for(revision, CATCH_UP).await.map_err(|error| read_status(&error))?)
+    pub fn at_least(&self, revision: Revision) -> impl Future<Output = Answer<Snapshot>> {
+        reads::at_least(&*self.store, revision)
     }
 
     /// Holds `value`, which keeps records of the snapshot with this `footprint` alive, for as long as [`pins`] allows. Without a footprint its
@@ -185,10 +182,6 @@ impl Storage {
     async fn propose(&self, txn: Txn, fence: Option<Fence>, resource: &GroupResource) -> Result<Outcome, CommitError> {
         self.store.commit(Command::Txn { txn: frozen::unless_frozen(txn), fence }).await
     }
-}
-
-fn unfrozen(snapshot: Snapshot) -> Answer<Snapshot> {
-    frozen::check(&snapshot).map(|()| snapshot)
 }
 
 /// Which revision was there when, oldest first: a mark for each [`AGE_STEP`] in which somebody listed in pages. A replica that has just started, or whose

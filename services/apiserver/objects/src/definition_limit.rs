@@ -6,6 +6,7 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use wheelhouse_access::Answer;
+use wheelhouse_kinds::fleet::limits::Limit;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::field::{ErrorList, FieldError, Path};
 use wheelhouse_mvcc::Snapshot;
@@ -17,6 +18,12 @@ use crate::resource::Resource;
 const PREFIXES: [&[u8]; 2] = [b"/registry/apiextensions.k8s.io/", b"/registry/admissionregistration.k8s.io/"];
 
 pub struct DefinitionLimit(AtomicUsize);
+
+impl Default for DefinitionLimit {
+    fn default() -> Self {
+        Self::new(usize::try_from(Limit::Definitions.default_value()).unwrap_or(usize::MAX))
+    }
+}
 
 impl DefinitionLimit {
     pub fn new(bytes: usize) -> Self {

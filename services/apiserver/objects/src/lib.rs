@@ -10,6 +10,7 @@ pub mod metadata;
 pub mod partial;
 pub mod path;
 pub mod query;
+pub mod reads;
 pub mod repair;
 pub mod resource;
 pub mod status;

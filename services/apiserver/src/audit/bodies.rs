@@ -10,13 +10,14 @@ use flate2::write::MultiGzDecoder;
 use http::header::CONTENT_ENCODING;
 use serde_json::Value;
 use wheelhouse_access::audit::Verdict;
+use wheelhouse_maintenance::{backup, import};
 use wheelhouse_meta::Status;
 use wheelhouse_schema::{MAX_DEPTH, Minor, Schema, catalog_of, protobuf, untrusted};
 
 use crate::body::Body;
 use crate::registry::Call;
 use crate::request::media;
-use crate::request::path::RequestInfo;
+use crate::request::path::{RequestInfo, is_below};
 use crate::respond::Reply;
 
 /// The largest body in an event, both as it was sent and as JSON.
@@ -46,7 +47,7 @@ pub fn holds_secrets(info: &RequestInfo) -> bool {
     match (info.group.as_str(), info.resource.as_str()) {
         ("", "secrets") | ("authentication.k8s.io", "tokenreviews") => true,
         ("", "serviceaccounts") => info.subresource == "token",
-        _ => crate::backup::is_route(&info.path) || crate::import::is_route(&info.path),
+        _ => is_below(&info.path, backup::PATH) || info.path.starts_with(import::PATH),
     }
 }
 

@@ -8,8 +8,10 @@ use std::time::Duration;
 use wheelhouse_access::User;
 use wheelhouse_access::audit::{Entry, EntryStatus, annotation};
 use wheelhouse_base::Timestamp;
+use wheelhouse_maintenance::backup;
 
 use super::Auditor;
+use crate::request::path::is_below;
 use crate::security::{AuditTrail, Exchange, Seen};
 
 /// Strangers' requests that get an event of their own in one second, on one replica.
@@ -42,7 +44,7 @@ struct Counted {
 /// Whether a client without valid credentials got nothing but a refusal or a public page. What RBAC grants to anonymous users is recorded in full.
 pub fn is_of_a_stranger(seen: &Seen, exchange: &Exchange<'_>) -> bool {
     let has_written = seen.revisions.is_some() || seen.in_flight.is_some();
-    let is_public = !exchange.info.is_resource && !crate::backup::is_route(&exchange.info.path);
+    let is_public = !exchange.info.is_resource && !is_below(&exchange.info.path, backup::PATH);
     !has_written && (exchange.code >= 400 || is_public) && seen.is_anonymous()
 }
 

@@ -15,10 +15,9 @@ use wheelhouse_access::{Decision, User, authn};
 use wheelhouse_meta::Status;
 
 use crate::nodes::reach::ProxyBody;
-use crate::nonresource::page_not_found;
 use crate::request::Answer;
 use crate::request::path::RequestInfo;
-use crate::respond::Reply;
+use crate::respond::{Reply, page_not_found};
 use crate::security::{AuditTrail, ledger};
 use crate::server::ApiServer;
 use crate::transit;

@@ -41,7 +41,8 @@ pub(crate) use event::plain_line;
 pub use host_routes::{HOST_PREFIX, HostRequest, HostRoutes};
 pub(crate) use host_routes::{is_host_route, serve_host_route};
 pub use later::StreamPermit;
-pub use receipts::{Committed, Receipts};
+pub use receipts::Receipts;
+pub use wheelhouse_maintenance::backup::receipts::Committed;
 
 /// How long a request waits for the spool's disk before it gets a 429.
 const ROOM_TIMEOUT: Duration = Duration::from_secs(30);

@@ -1,17 +1,17 @@
 //! Commits the author of a client's write with the write, and reads authors back from the history.
-//!
-//! The history is the store's own where that reaches, and the archive's before it. A daily state has no history, and so no authors.
+
+use std::sync::Arc;
 
 use bytes::Bytes;
-use wheelhouse_access::audit::{Entry, EventStage, Receipt, annotation};
-use wheelhouse_base::{Revision, Timestamp};
+use wheelhouse_access::audit::{EventStage, Receipt};
+use wheelhouse_base::Revision;
+use wheelhouse_maintenance::backup::RecallError;
+use wheelhouse_maintenance::backup::receipts::{Committed, receipt_of, replay};
 use wheelhouse_meta::gvk::GroupResource;
 use wheelhouse_mvcc::{KeyValue, Snapshot, Txn};
 use wheelhouse_runtime::boxed::BoxFuture;
 
 use super::latency::Layer;
-use crate::backup::RecallError;
-use crate::backup::rewinds::{self, Rewind};
 use crate::registry::Call;
 use crate::request::Answer;
 use crate::server::ApiServer;
@@ -19,9 +19,6 @@ use crate::storage;
 
 /// Bounds the memory of [`Receipts`] to about 15 MB.
 const MAX_ENTRIES: usize = 50_000;
-
-/// Up to this many revisions are read without a CPU slot.
-const LIGHT_REVISIONS: Revision = 1000;
 
 /// A transaction that has been proposed and may still commit.
 pub struct InFlight {
@@ -42,54 +39,6 @@ pub struct Receipts {
     pub reached: Revision,
     /// Some revisions are in neither the history nor the archive.
     pub unknown: bool,
-}
-
-/// One write and its author.
-#[derive(Clone, Debug)]
-pub struct Committed {
-    pub revision: Revision,
-    key: Box<[u8]>,
-    /// Copied, so that it does not keep a segment of the archive in memory.
-    receipt: Box<[u8]>,
-    rewind: Option<Box<Rewind>>,
-}
-
-impl Committed {
-    pub(crate) fn new(revision: Revision, key: &[u8], receipt: &[u8]) -> Self {
-        Self { revision, key: key.into(), receipt: receipt.into(), rewind: None }
-    }
-
-    /// `record` is the first of its transaction.
-    fn of_record(revision: Revision, record: &KeyValue, receipt: &[u8]) -> Self {
-        let rewind = (record.key == rewinds::KEY).then(|| Rewind::decode(&record.value).pop()).flatten();
-        Self { rewind: rewind.map(Box::new), ..Self::new(revision, &record.key, receipt) }
-    }
-
-    /// Whether it ended a restore of the whole cluster, for which no replica records an event.
-    pub fn is_restore(&self) -> bool {
-        self.rewind.is_some()
-    }
-
-    pub(crate) fn receipt(&self) -> Receipt<'_> {
-        Receipt::parse(&self.receipt).unwrap_or_default()
-    }
-
-    pub fn audit_id(&self) -> &str {
-        self.receipt().audit_id
-    }
-
-    pub fn time(&self) -> Timestamp {
-        self.receipt().time
-    }
-
-    /// The event that replaces a lost one.
-    pub fn to_entry(&self) -> Entry {
-        if let Some(rewind) = &self.rewind {
-            return rewind.to_entry(self.revision);
-        }
-        let receipt = self.receipt();
-        receipt.to_entry(&String::from_utf8_lossy(&self.key), self.revision).annotated(annotation::REPLICA, receipt.replica.to_string())
-    }
 }
 
 /// Commits a client's transaction, whose first operation is on `key`, together with its receipt. Returns its revision, or `None` after a conflict.
@@ -151,53 +100,6 @@ fn authored(call: &Call<'_>, address: &str) -> Bytes {
     receipt.encode().into()
 }
 
-/// The receipt among the records of one revision.
-pub fn receipt_of<'a>(records: &[&'a KeyValue]) -> Option<&'a [u8]> {
-    records.iter().copied().rfind(|record| record.key == Receipt::KEY).map(|record| &record.value[..])
-}
-
-/// Calls `visit` with the records of each revision in `after + 1..=until`, in order, until it returns false. Skips revisions that cannot be read.
-pub async fn replay(
-    server: &ApiServer,
-    after: Revision,
-    until: Revision,
-    mut visit: impl FnMut(Revision, &[&KeyValue]) -> bool + Send,
-) -> Result<(), RecallError> {
-    let state = server.store().wait_for(until, std::time::Duration::from_secs(3)).await;
-    let state = state.map_err(|error| RecallError::Unavailable(error.to_string()))?;
-    let compacted = state.history_start().saturating_sub(1).min(until);
-    if let Some(past) = server.past().filter(|_| after < compacted) {
-        let mut continues = true;
-        let mut visit_archived = |revision: Revision, records: &[&KeyValue]| {
-            continues = visit(revision, records);
-            continues
-        };
-        past.replay(after, compacted, &mut visit_archived).await?;
-        if !continues {
-            return Ok(());
-        }
-    }
-    let from = after.max(compacted);
-    // Older history may have to be decompressed, however short the range is.
-    let is_light = state.revision().saturating_sub(from) <= LIGHT_REVISIONS;
-    let mut visit_history = move || {
-        let mut records: Vec<&KeyValue> = Vec::new();
-        for batch in state.history_since(from).into_iter().flatten().take_while(|batch| batch.revision <= until) {
-            records.clear();
-            records.extend(batch.events.iter().map(|event| &*event.kv));
-            if !visit(batch.revision, &records) {
-                return;
-            }
-        }
-    };
-    if is_light {
-        visit_history();
-    } else {
-        server.cpu().compute("history", visit_history).await;
-    }
-    Ok(())
-}
-
 impl ApiServer {
     /// The writes of all replicas in `after + 1..=until` for which their policy asked for a `ResponseComplete` event. May stop before `until`.
     pub fn receipts(&self, after: Revision, until: Revision) -> BoxFuture<'_, Result<Receipts, RecallError>> {
@@ -214,7 +116,7 @@ impl ApiServer {
                 }
                 found.entries.len() < MAX_ENTRIES
             };
-            replay(self, after, until, visit).await?;
+            replay(self.cluster(), self.past().map(Arc::as_ref), after, until, visit).await?;
             if found.entries.len() < MAX_ENTRIES && found.reached < until {
                 found.unknown = true;
                 found.reached = until;

@@ -19,6 +19,7 @@ use wheelhouse_schema::{Gate, Minor};
 use wheelhouse_store::Store;
 
 use crate::frozen;
+use crate::reads::linearizable;
 
 /// Outside `/registry/`, like the usage history.
 pub const REFUSALS_KEY: &str = "/wheelhouse/refusals";
@@ -155,10 +156,7 @@ async fn flush_until_idle(refusals: Weak<Refusals>) {
 /// Adds rows to the record. Returns whether that certainly succeeded.
 async fn store(refusals: &Refusals, new: Vec<Row>) -> bool {
     for _ in 0..FLUSH_ATTEMPTS {
-        let Ok(state) = refusals.store.barrier().await else { return false };
-        if frozen::is_frozen(&state) {
-            return false;
-        }
+        let Ok(state) = linearizable(&*refusals.store).await else { return false };
         let mut rows = stored(&state);
         merge(&mut rows, new.clone(), refusals.clock.now());
         let revision = state.get(REFUSALS_KEY.as_bytes()).map_or(0, |record| record.mod_revision);

@@ -1,0 +1,272 @@
+//! `POST /wheelhouse/backup/restore`: puts selected objects back as they were, and names what was created since, but does not delete it.
+//!
+//! ```text
+//! past objects --`rules`: leave some out--> add missing namespaces and definitions --> sort into stages
+//!     each object: `rules`, `owners` and its kind's hooks adapt it to the present --> `writer`: create, update, or delete and create
+//! ```
+//!
+//! There is no transaction around the objects. Each is compared with the present and written by itself, so a restore that was interrupted or has
+//! partly failed can be repeated.
+
+mod data;
+mod object;
+mod owners;
+mod rules;
+mod undo;
+mod writer;
+
+use std::collections::{BTreeSet, HashSet};
+
+use bytes::Bytes;
+use futures::future::try_join_all;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use wheelhouse_access::Answer;
+use wheelhouse_base::{Moment, Point, Revision};
+use wheelhouse_meta::Status;
+use wheelhouse_mvcc::Snapshot;
+use wheelhouse_objects::reads::linearizable;
+use wheelhouse_objects::resource::Catalogue;
+
+use super::Request;
+use super::order::{self, Stage};
+use super::selection::Selection;
+use super::state::{State, Stored};
+use super::types::Types;
+use crate::Reply;
+pub use writer::Registry;
+use writer::Writer;
+
+/// Writes in flight. They share Raft entries, and leave room for the cluster's other clients.
+const CONCURRENT_WRITES: usize = 16;
+
+/// Bounds the part of a report that the restored moment does not bound.
+const MAX_CREATED_SINCE: usize = 1000;
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+struct Options {
+    at: Moment,
+    namespace: Option<String>,
+    kinds: Option<Vec<String>>,
+    /// Selects what the request that followed `at` did.
+    undo: Option<undo::Target>,
+    /// Delete and create an object whose immutable fields differ.
+    #[serde(default)]
+    replace: bool,
+    #[serde(default)]
+    dry_run: bool,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Report<'a> {
+    at: Point,
+    dry_run: bool,
+    objects: Vec<Line<'a>>,
+    created_since: Vec<Name<'a>>,
+}
+
+#[derive(Serialize)]
+struct Line<'a> {
+    action: Action,
+    #[serde(flatten)]
+    object: Name<'a>,
+    message: String,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Name<'a> {
+    api_version: &'a str,
+    kind: &'a str,
+    namespace: &'a str,
+    name: &'a str,
+}
+
+impl<'a> Name<'a> {
+    fn of(object: &'a Stored) -> Self {
+        Self { api_version: object.api_version(), kind: &object.of.kind, namespace: object.namespace(), name: object.name() }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+enum Action {
+    Create,
+    Update,
+    Replace,
+    Unchanged,
+    Failed,
+}
+
+/// What became of one object, or would in a dry run.
+struct Outcome {
+    action: Action,
+    /// Why it failed, or how it differs from what it was.
+    notes: Vec<String>,
+    /// An owner comes later in the order, so the object needs a second pass.
+    awaits_owner: bool,
+}
+
+impl Outcome {
+    fn failed(why: String) -> Self {
+        Self { action: Action::Failed, notes: vec![why], awaits_owner: false }
+    }
+}
+
+pub async fn restore(request: &Request<'_>) -> Answer<Reply> {
+    let options: Options = serde_json::from_slice(request.body).map_err(|error| Status::bad_request(format!("invalid restore request: {error}")))?;
+    let writes = undo::Writes::read(request, &options).await?;
+    let selection = writes.as_ref().map_or_else(|| select(&options, &Types::builtin(request.catalogue)), undo::Writes::selection)?;
+    let types_now = Types::builtin(request.catalogue).with_definitions(&linearizable(request.cluster.store).await?);
+    let namespaces = types_now.namespaces().map(|of| Bytes::from(of.key("", selection.namespace())));
+    let then = State::recall(request, options.at, &selection, &types_now, namespaces).await?;
+    selection.check(&[&then.types, &types_now])?;
+    request.audit(then.point);
+
+    let (mut objects, _charge) = then.objects(&selection, request.memory)?;
+    let now = linearizable(request.cluster.store).await?;
+    let is_at_stake = |object: &&Stored| !writes.as_ref().is_some_and(|writes| writes.updates(object));
+    let claims = data::Claims::among(objects.iter().filter(is_at_stake), writes.is_some());
+    let undo = match &writes {
+        Some(writes) => undo::Plan::narrow(&mut objects, writes, &then.types, &now, options.replace),
+        None => {
+            objects.retain(rules::is_restored);
+            undo::Plan::default()
+        }
+    };
+    objects.extend(missing_containers(&objects, &then, &now));
+    let objects = order::sort(objects);
+    let mut newer = if writes.is_some() { Vec::new() } else { created_since(&selection, &types_now, &then.snapshot, &now) };
+    let mut restorer = Restorer {
+        writer: Writer::new(request, options.dry_run, now.revision()),
+        catalogue: request.catalogue,
+        undo: &undo,
+        claims,
+        replace: options.replace,
+        began: now.revision(),
+        types: types_now.with_definitions(&then.snapshot),
+        pending: objects.iter().map(|(_, object)| object.record.key.clone()).collect(),
+        assumed: HashSet::new(),
+        casualties: Mutex::default(),
+    };
+    drop(now);
+
+    let outcomes = restorer.run(&objects).await?;
+    newer.retain(|object| !restorer.casualties.lock().contains(&object.record.key));
+    let lines = objects.iter().zip(outcomes).map(|((_, object), outcome)| Line {
+        action: outcome.action,
+        object: Name::of(object),
+        message: outcome.notes.join("; "),
+    });
+    Reply::json(&Report {
+        at: then.point,
+        dry_run: options.dry_run,
+        objects: lines.chain(undo.left_out()).collect(),
+        created_since: newer.iter().map(Name::of).collect(),
+    })
+}
+
+/// The selected objects that users have created since. They stay, and may contradict the restored ones, as a later Helm release does.
+fn created_since(selection: &Selection, types: &Types, then: &Snapshot, now: &Snapshot) -> Vec<Stored> {
+    let ranges = selection.ranges(types);
+    let selected = ranges.iter().flat_map(|(of, range)| now.records(range).map(|record| Stored::new(of, record)));
+    let newer = selected.filter(|object| then.get(&object.record.key).is_none());
+    newer.filter(|object| object.meaning().is_requested() && rules::is_restored(object)).take(MAX_CREATED_SINCE).collect()
+}
+
+fn select(options: &Options, builtin: &Types) -> Answer<Selection> {
+    let kinds = options.kinds.iter().flatten().map(String::as_str);
+    let selection = Selection::new(options.namespace.as_deref().unwrap_or_default(), kinds)?;
+    if selection.is_everything() {
+        return Err(Status::bad_request("name a namespace or a kind, or restore the whole cluster in place").into());
+    }
+    if let Some(named) = selection.named(builtin).find(|of| rules::is_observation(of)) {
+        return Err(Status::bad_request(format!("{} cannot be restored: they report on the present state of the cluster", named.plural)).into());
+    }
+    Ok(selection.skipping(rules::is_observation))
+}
+
+/// The namespaces and definitions that `objects` need, and that neither exist nor are selected.
+fn missing_containers(objects: &[Stored], then: &State, now: &Snapshot) -> Vec<Stored> {
+    let namespaces: BTreeSet<&str> = objects.iter().map(Stored::namespace).filter(|namespace| !namespace.is_empty()).collect();
+    let custom = objects.iter().filter(|object| object.of.builtin.is_none());
+    let definitions: BTreeSet<(&str, &str)> = custom.map(|object| (object.of.plural.as_str(), object.of.group.as_str())).collect();
+    let selected: HashSet<&Bytes> = objects.iter().map(|object| &object.record.key).collect();
+
+    let namespaces = namespaces.into_iter().filter_map(|name| Stored::find(then.types.namespaces()?, &then.snapshot, "", name));
+    let definitions = definitions
+        .into_iter()
+        .filter_map(|(plural, group)| Stored::find(then.types.definitions()?, &then.snapshot, "", &format!("{plural}.{group}")));
+    let is_missing = |container: &Stored| !selected.contains(&container.record.key) && now.get(&container.record.key).is_none();
+    namespaces.chain(definitions).filter(is_missing).filter(rules::is_restored).collect()
+}
+
+/// One restore in progress.
+struct Restorer<'a> {
+    writer: Writer<'a>,
+    /// Of the present.
+    catalogue: &'a Catalogue,
+    /// Empty unless one request is undone.
+    undo: &'a undo::Plan,
+    claims: data::Claims,
+    replace: bool,
+    /// The revision before its first write.
+    began: Revision,
+    /// The kinds of the present, and those that existed only in the past.
+    types: Types,
+    /// The keys of the objects that have not had their turn.
+    pending: HashSet<Bytes>,
+    /// The keys of the objects that a dry run would have created by now.
+    assumed: HashSet<Bytes>,
+    /// The keys of the objects that controllers will delete because of this restore.
+    casualties: Mutex<HashSet<Bytes>>,
+}
+
+impl Restorer<'_> {
+    /// Returns an outcome for each object. Fails only if the cluster cannot take writes.
+    async fn run(&mut self, objects: &[(Stage, Stored)]) -> Answer<Vec<Outcome>> {
+        let mut outcomes: Vec<Outcome> = Vec::with_capacity(objects.len());
+        let interrupted = |mut status: Box<Status>, done: usize| {
+            status.message = format!("the restore stopped after {done} of {} objects and can be repeated: {}", objects.len(), status.message);
+            status
+        };
+        let stages = objects.chunk_by(|(one, _), (other, _)| one == other);
+        for batch in stages.flat_map(|stage| stage.chunks(CONCURRENT_WRITES)) {
+            let writes: Vec<_> = batch.iter().map(|(_, object)| self.restore(object)).collect();
+            let done = try_join_all(writes).await.map_err(|status| interrupted(status, outcomes.len()))?;
+            for ((_, object), outcome) in batch.iter().zip(done) {
+                self.pending.remove(&object.record.key);
+                if self.writer.is_dry_run() && outcome.action == Action::Create {
+                    self.assumed.insert(object.record.key.clone());
+                }
+                outcomes.push(outcome);
+            }
+            // A dry run never waits, and would otherwise keep its CPU slot until it is done.
+            tokio::task::yield_now().await;
+        }
+
+        for ((_, object), first) in objects.iter().zip(&mut outcomes) {
+            if first.awaits_owner {
+                let second = self.restore(object).await.map_err(|status| interrupted(status, objects.len()))?;
+                first.merge(second);
+            }
+            self.judge_data(object, first).await.map_err(|status| interrupted(status, objects.len()))?;
+        }
+        Ok(outcomes)
+    }
+}
+
+impl Outcome {
+    /// Adds the second pass, which has set the remaining owner references.
+    fn merge(&mut self, second: Self) {
+        if self.action == Action::Unchanged || second.action == Action::Failed {
+            self.action = second.action;
+        }
+        for note in second.notes {
+            if !self.notes.contains(&note) {
+                self.notes.push(note);
+            }
+        }
+    }
+}

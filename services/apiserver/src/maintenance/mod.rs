@@ -1,0 +1,41 @@
+//! Connects an API server to [`wheelhouse_maintenance`]: its routes, the writes of a restore, and the functions that the host calls.
+
+pub mod etcd_snapshot;
+pub mod scrape;
+pub mod version;
+mod writer;
+
+use bytes::Bytes;
+use http::Method;
+use wheelhouse_maintenance::{self as maintenance, backup, import};
+use wheelhouse_objects::resource::Catalogue;
+
+use crate::body::Body;
+use crate::request::query::Query;
+use crate::request::{Answer, media};
+use crate::respond::{Reply, page_not_found};
+use crate::server::ApiServer;
+pub use writer::Writer;
+
+pub async fn backup(writer: Writer<'_>, catalogue: &Catalogue, method: &Method, path: &str, query: &Query, body: &Bytes) -> Answer<Reply> {
+    let Writer { server, warnings, .. } = writer;
+    let past = server.past().map(|past| &**past);
+    let request = backup::Request { cluster: server.cluster(), catalogue, past, memory: server.transit(), query, body, warnings, registry: &writer };
+    backup::serve(request, method, path).await.map(Reply::from)
+}
+
+pub async fn import(server: &ApiServer, catalogue: &Catalogue, method: &Method, path: &str, body: &Bytes) -> Answer<Reply> {
+    let services = &server.config.services;
+    let target = import::Target { catalogue, services, definition_limit: server.definition_limit(), now: server.clock.now() };
+    import::serve(server.cluster(), target, method, path, body).await.map(Reply::from)
+}
+
+impl From<maintenance::Reply> for Reply {
+    fn from(reply: maintenance::Reply) -> Self {
+        match reply {
+            maintenance::Reply::Json(json) => Self::ok(media::JSON, json),
+            maintenance::Reply::Stream(pieces) => Self::ok(media::JSON, Body::stream(pieces)),
+            maintenance::Reply::UnknownPath => page_not_found(),
+        }
+    }
+}
