@@ -3,6 +3,8 @@
 //! A list that is written piece by piece is looked at until it is known to be small or large: a small one is sent as it is, with its length, a
 //! large one is compressed piece by piece if the client takes gzip.
 
+pub mod gzip;
+
 use std::io::Write;
 
 use bytes::Bytes;

@@ -22,13 +22,13 @@ use wheelhouse_runtime::cpu_time::inherit;
 use wheelhouse_runtime::first_bytes;
 use wheelhouse_runtime::gather::cork;
 
-use crate::abort::abortable;
-use crate::backlog::Backlog;
 use crate::request::media;
+use crate::respond::abort::abortable;
+use crate::respond::bookmarks::Schedule;
 use crate::respond::status_response;
 use crate::security::ConnectionInfo;
 use crate::server::ApiServer;
-use crate::watch::bookmarks::Schedule;
+use crate::transit::backlog::Backlog;
 
 /// Bytes that one HTTP/2 stream buffers for a client that does not read; hyper's default is ten times as much.
 const STREAM_SEND_BUFFER: usize = 48 * 1024;

@@ -11,11 +11,9 @@
 
 mod cache;
 mod definition;
-pub mod inputs;
 mod openapi;
 #[cfg(test)]
 mod tests;
-pub mod verbatim;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -39,7 +37,6 @@ use crate::request::path::RequestInfo;
 use crate::security::derived::Derived;
 pub use cache::Cache;
 use definition::{Definition, ServedVersion, Stored};
-pub use verbatim::Verbatim;
 
 /// Every stored definition, by name. A clone is a cheap snapshot.
 #[derive(Clone, Default)]

@@ -1,5 +1,7 @@
 //! From a routed request to the registry function that answers it.
 
+mod unstored;
+
 use http::Method;
 use wheelhouse_kinds::Action;
 use wheelhouse_meta::Status;
@@ -13,10 +15,10 @@ use crate::registry::admission::Admitted;
 use crate::registry::{Call, collection, create, delete, get, patch, scale, update};
 use crate::request::{Answer, media};
 use crate::respond::Reply;
+use crate::respond::bookmarks::Schedule;
+use crate::reviews;
 use crate::subresources::{binding, eviction};
-use crate::watch::bookmarks::Schedule;
 use crate::watch::{WatchContext, watch, websocket};
-use crate::{reviews, unstored};
 
 /// Answers a request whose path and method exist.
 ///
@@ -87,7 +89,8 @@ async fn start_watch(call: &Call<'_>) -> Answer<Reply> {
     let options = ListOptions::parse(call.query, call.resource(), true, name)?;
     let bookmarks = call.streaming.map_or_else(Schedule::starting_now, |streaming| streaming.bookmarks);
     let is_websocket = websocket::is_asked(call);
-    if !is_websocket && let Some(feed) = crate::feed::serve(call.server, call.resource(), call.headers, call.namespace(), &options, bookmarks).await?
+    if !is_websocket
+        && let Some(feed) = crate::watch::feed::serve(call.server, call.resource(), call.headers, call.namespace(), &options, bookmarks).await?
     {
         return Ok(feed);
     }

@@ -2,6 +2,10 @@
 //!
 //! The stored version as JSON is copied, never encoded. As protobuf it is transcoded without a tree. Every other form decodes the stored value first.
 
+pub mod inputs;
+pub mod row_input;
+pub mod verbatim;
+
 use std::borrow::Cow;
 use std::io::Write;
 use std::sync::Arc;
@@ -15,11 +19,10 @@ use wheelhouse_objects::resource::Resource;
 use wheelhouse_objects::stored;
 use wheelhouse_schema::{catalog, protobuf};
 
-use crate::custom::{Verbatim, inputs};
+use self::verbatim::Verbatim;
 use crate::request::Answer;
 use crate::request::media::{Encoding, Media, View};
 use crate::request::query::Query;
-use crate::row_input;
 
 /// How much of the object a table's row carries (`includeObject`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]

@@ -15,10 +15,8 @@
 //! Objects are `serde_json::Value`s on their way in and bytes at rest ([`stored`]); a read in the stored version copies bytes. What the
 //! server knows about kinds comes from the [`resource::Catalogue`], which all clusters of one minor share ([`version`]).
 
-mod abort;
 mod aggregation;
 pub mod audit;
-mod backlog;
 pub mod body;
 pub mod bootstrap;
 mod component_status;
@@ -32,12 +30,9 @@ mod discovery;
 mod dispatch;
 pub mod downloads;
 mod encode;
-mod feed;
 mod flow;
 mod health;
 mod heavy;
-mod held;
-mod json_layout;
 mod leases;
 mod legacy_tokens;
 mod list;
@@ -45,24 +40,19 @@ mod maintenance;
 mod metrics;
 pub mod nodes;
 mod nonresource;
-mod pods_by_node;
 mod quota;
 mod registry;
 mod request;
 mod respond;
 mod reviews;
-mod row_input;
 pub mod security;
 pub mod server;
 mod storage;
 mod subresources;
 mod transit;
-mod unstored;
-mod warnings;
 mod watch;
 mod webhooks;
 mod yaml;
-mod zpages;
 
 /// The private parsers, for `tests/fuzz`.
 #[doc(hidden)]
@@ -78,10 +68,10 @@ pub mod shortcuts {
     pub use wheelhouse_objects::repair::{check, compare as intact};
     pub use wheelhouse_objects::stored::json::compare as json;
 
-    pub use crate::custom::verbatim::compare as verbatim;
+    pub use crate::encode::row_input::compare as row;
+    pub use crate::encode::verbatim::compare as verbatim;
     pub use crate::list::labels::compare as labels;
     pub use crate::list::literal::compare as literals;
-    pub use crate::row_input::compare as row;
 }
 
 pub use config::{Config, Limits, NodeNetwork, PublicAddress};

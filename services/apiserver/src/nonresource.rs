@@ -1,5 +1,7 @@
 //! Paths outside the API groups: discovery, OpenAPI, version, health, metrics, issuer documents.
 
+mod zpages;
+
 use http::header::HeaderValue;
 use http::{Method, header, request};
 use serde_json::json;
@@ -45,8 +47,8 @@ pub async fn serve(server: &ApiServer, minor: Minor, parts: &request::Parts, inf
             return Ok(Reply::ok(media::JSON, body.to_string()));
         }
         "/version" | "/version/" => return Ok(discovery::version(minor)),
-        "/statusz" if minor.has(Gate::ComponentStatusz) => return crate::zpages::statusz(server, minor, headers),
-        "/flagz" if minor.has(Gate::ComponentFlagz) => return crate::zpages::flagz(server, headers),
+        "/statusz" if minor.has(Gate::ComponentStatusz) => return zpages::statusz(server, minor, headers),
+        "/flagz" if minor.has(Gate::ComponentFlagz) => return zpages::flagz(server, headers),
         "/metrics" | "/metrics/slis" => return Ok(Reply::ok(scrape::CONTENT_TYPE, scrape(server).answer(path, query).await?)),
         usage_history::PATH => return Ok(Reply::ok(media::JSON, server.usage_history.report(&server.store().snapshot()).to_string())),
         crate::nodes::tunnels::SOURCES_PATH => return Ok(Reply::ok(media::JSON, json!(server.nodes().tunnels().sources()).to_string())),

@@ -2,15 +2,20 @@
 //!
 //! A handler returns a [`Reply`] or a Status; only this file knows headers. Every API answer carries `Cache-Control: no-cache, private`.
 
+pub mod abort;
+pub mod bookmarks;
+pub mod json_layout;
+pub mod warnings;
+
 use bytes::Bytes;
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderName, HeaderValue, RETRY_AFTER};
 use http::{HeaderMap, Response, StatusCode};
 use wheelhouse_meta::Status;
 
-use crate::abort::Abort;
+use self::abort::Abort;
+use self::warnings::add_warnings;
 use crate::body::Body;
 use crate::request::media::Encoding;
-use crate::warnings::add_warnings;
 
 /// With those that the server and hyper add.
 const USUAL_HEADERS: usize = 8;

@@ -7,6 +7,8 @@
 //!
 //! Nothing is global: one process holds hundreds of these, which share a [`Catalogue`] for each minor and nothing else. A panic is the failure of one request.
 
+pub(crate) mod held;
+
 use std::future::Future;
 use std::panic::AssertUnwindSafe;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -73,15 +75,15 @@ use crate::request::Answer;
 use crate::request::media;
 use crate::request::path::{RequestInfo, is_below, is_mutating};
 use crate::request::query::Query;
-use crate::respond::{Reply, page_not_found, status_response};
+use crate::respond::bookmarks::Schedule;
+use crate::respond::{Reply, json_layout, page_not_found, status_response};
 use crate::security::derived::View;
 use crate::security::{self, AuditTrail, Exchange, Members, Security, Unanswered};
 use crate::storage::Storage;
-use crate::watch::bookmarks::Schedule;
 use crate::watch::cache::EventCache;
 use crate::webhooks::Webhooks;
 use crate::{conversion, maintenance};
-use crate::{dispatch, health, heavy, json_layout, nonresource, transit};
+use crate::{dispatch, health, heavy, nonresource, transit};
 
 /// A list weighs a seat for so many bytes, and never more than so many seats.
 const BYTES_PER_SEAT: usize = 100_000;
@@ -155,7 +157,7 @@ pub struct ApiServer {
     answers: Answers,
     pub(crate) events: Arc<EventCache>,
     pub(crate) watch_pace: Arc<crate::watch::pace::Pace>,
-    pub(crate) feeds: crate::feed::Feeds,
+    pub(crate) feeds: crate::watch::feed::Feeds,
     pub(crate) ttl_leases: TtlLeases,
     pub(crate) turns: Turns,
     pub(crate) label_writes: LabelWrites,
@@ -560,7 +562,7 @@ impl ApiServer {
     async fn answer(self: &Arc<Self>, incoming: &Incoming<'_>, body: &mut Option<ProxyBody>) -> Answer<Reply> {
         let authenticated = self.authenticate(incoming).await;
         self.metrics.authenticated(authenticated.is_ok());
-        incoming.warnings.lock().extend(crate::warnings::ignored_bearer_token(&incoming.parts.headers, authenticated.as_ref().ok()));
+        incoming.warnings.lock().extend(crate::respond::warnings::ignored_bearer_token(&incoming.parts.headers, authenticated.as_ref().ok()));
         if legacy_tokens::may_be_used(authenticated.as_ref().ok())
             && let Some(token) = authn::bearer_token(&incoming.parts.headers)
         {

@@ -12,6 +12,7 @@
 
 mod freezes;
 mod pins;
+pub mod transaction;
 mod unknown_outcome;
 
 use std::collections::VecDeque;

@@ -1,7 +1,9 @@
 //! The cluster's memory budget for data in transit: request bodies while they are processed, and responses until their clients have read them.
 //!
 //! Priority and fairness counts requests and releases a seat before the response is sent, so it does not bound memory. What does not fit this
-//! account gets a 429 with `Retry-After`, and other clusters on the host are unaffected. [`crate::backlog`] reclaims bytes from stalled clients.
+//! account gets a 429 with `Retry-After`, and other clusters on the host are unaffected. [`crate::transit::backlog`] reclaims bytes from stalled clients.
+
+pub mod backlog;
 
 use bytes::{Buf, BufMut, Bytes};
 use http::{HeaderMap, Method, request};

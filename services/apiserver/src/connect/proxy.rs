@@ -134,7 +134,7 @@ pub fn endpoint_of_service(server: &ApiServer, snapshot: &Snapshot, namespace: &
     let not_found = || Box::new(Status::not_found(&GroupResource::new("", "services"), name));
     let services = server.catalogue.stored("", "services").ok_or_else(not_found)?;
     let service = current(services, snapshot, &services.key(namespace, name))?.ok_or_else(not_found)?.object;
-    crate::held::check_service(server, &service)?;
+    crate::server::held::check_service(server, &service)?;
     let port = service_port(&service, name, port)?;
     endpoint(server, snapshot, namespace, name, &port, seed)
 }

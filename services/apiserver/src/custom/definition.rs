@@ -19,9 +19,9 @@ use wheelhouse_objects::stored;
 use wheelhouse_schema::Minor;
 
 use super::cache::Cache;
-use super::inputs;
 use super::openapi::Description;
 use crate::discovery::digest;
+use crate::encode::inputs;
 
 /// One revision of a definition. Creating it parses nothing.
 pub struct Stored {

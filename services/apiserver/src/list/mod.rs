@@ -9,11 +9,10 @@
 //!
 //! A large list that is asked for repeatedly with gzip is joined from cached [`runs`].
 //!
-//! A list whose snapshot keeps too many old versions in memory loses it, and its response is [aborted](crate::abort).
+//! A list whose snapshot keeps too many old versions in memory loses it, and its response is [aborted](crate::respond::abort).
 
 mod cache;
 mod cursor;
-pub mod gzip;
 mod json;
 pub mod labels;
 pub mod literal;
@@ -32,16 +31,16 @@ use wheelhouse_base::Revision;
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::{Footprint, KeyRange, KeyValue, command::prefix_end};
 
-use crate::abort::Abort;
 use crate::body::Body;
 use crate::encode::{Form, ListTail};
 use crate::request::Answer;
 use crate::request::media::{Encoding, View};
 use crate::request::query::Query;
-use crate::respond::Reply;
+use crate::respond::abort::Abort;
+use crate::respond::{Reply, json_layout};
 use crate::server::ApiServer;
 use crate::storage::{ExactError, Records, bytes_of};
-use crate::{compress, conversion, json_layout, transit};
+use crate::{compress, conversion, transit};
 
 pub(crate) use cache::ListCache;
 use options::{ListOptions, Match, Selection};

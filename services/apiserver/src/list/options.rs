@@ -236,7 +236,7 @@ impl Selection {
 
 fn object_fields(resource: &Resource, value: &[u8]) -> Vec<(&'static str, String)> {
     let inputs = resource.strategy().selector_inputs.and_then(|fields| partial::decode(value, fields));
-    let inputs = inputs.or_else(|| crate::custom::inputs::decode(resource, value));
+    let inputs = inputs.or_else(|| crate::encode::inputs::decode(resource, value));
     match inputs.map_or_else(|| read(resource, Item { revision: 0, value }), Ok) {
         Ok(object) => resource.kind().selectable_fields(&object),
         Err(_) => Vec::new(),

@@ -20,10 +20,10 @@ use wheelhouse_mvcc::KeyValue;
 use wheelhouse_runtime::budget::Account;
 
 use super::cursor::Position;
-use super::gzip::{Member, Part};
 use super::protobuf::{self, Items};
 use super::{ListCache, Page, Selected, json};
 use crate::compress::MIN_BYTES;
+use crate::compress::gzip::{Member, Part};
 use crate::conversion;
 use crate::encode::Form;
 use crate::request::Answer;

@@ -16,9 +16,9 @@ use wheelhouse_kinds::framework::strategy::QuotaRole;
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::Snapshot;
 
-use crate::registry::transaction::TxnExtras;
 use crate::request::Answer;
 use crate::security::SnapshotLookups;
+use crate::storage::transaction::TxnExtras;
 
 const LEDGERS: &str = "/registry/ranges/quotas/";
 

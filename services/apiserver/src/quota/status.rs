@@ -17,9 +17,9 @@ use wheelhouse_objects::stored;
 
 use super::LEDGERS;
 use crate::encode::{Item, read};
-use crate::registry::transaction::TxnExtras;
 use crate::registry::{Call, fields};
 use crate::request::Answer;
+use crate::storage::transaction::TxnExtras;
 
 /// A conflict usually means that a concurrent write has published newer usage, so few retries are needed.
 const ATTEMPTS: usize = 3;

@@ -14,9 +14,9 @@ use wheelhouse_mvcc::{KeyRange, KeyValue, Snapshot};
 use wheelhouse_objects::{resource, stored};
 
 use super::meta;
-use super::transaction::TxnExtras;
 use crate::request::Answer;
 use crate::storage::Storage;
+use crate::storage::transaction::TxnExtras;
 
 /// Each method does nothing if the kind lacks the hook. `old` is `None` for a create.
 pub struct ClusterHooks<'a> {

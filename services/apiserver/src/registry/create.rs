@@ -19,12 +19,12 @@ use wheelhouse_mvcc::Snapshot;
 use super::admission::Mutated;
 use super::incoming::{Incoming, Replay};
 use super::options::{OptionsKind, WriteOptions};
-use super::transaction::TxnExtras;
 use super::write::{Decision, Effect, ObjectRef, Written, guaranteed_update};
 use super::{Call, meta, object_reply};
 use crate::custom;
 use crate::request::Answer;
 use crate::respond::Reply;
+use crate::storage::transaction::TxnExtras;
 
 /// Names tried for one `generateName`, as in Kubernetes.
 const NAME_ATTEMPTS: u64 = 8;

@@ -18,12 +18,12 @@ use wheelhouse_schema::openapi;
 
 use super::admission::Admitted;
 use super::delete_options::DeleteOptions;
-use super::transaction::TxnExtras;
 use super::write::{Decision, Effect, ObjectRef, Written, guaranteed_update};
 use super::{Call, corrupt, object_reply, preconditions, termination};
 use crate::encode::Form;
 use crate::request::Answer;
 use crate::respond::{Reply, encode_status};
+use crate::storage::transaction::TxnExtras;
 
 /// `DELETE` of an object.
 pub async fn delete(call: &Call<'_>) -> Answer<Reply> {

@@ -43,7 +43,6 @@ pub mod scale;
 pub mod scale_fields;
 pub mod surroundings;
 mod termination;
-pub mod transaction;
 pub mod turns;
 pub mod update;
 mod validation;

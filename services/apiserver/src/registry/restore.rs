@@ -13,10 +13,10 @@ use wheelhouse_schema::FieldValidation;
 
 use super::admission::Admitted;
 use super::incoming::Incoming;
-use super::transaction::TxnExtras;
 use super::write::{Decision, Effect, Written, guaranteed_update};
 use super::{Call, create, meta, update};
 use crate::request::Answer;
+use crate::storage::transaction::TxnExtras;
 
 /// Creates the object of the body. With `keeps_status`, its status and the generation that this refers to are part of the same commit, so that
 /// no controller sees the object without them.

@@ -26,7 +26,6 @@ use wheelhouse_objects::resource::Resource;
 use wheelhouse_objects::status::is_refusal;
 
 use super::admission::Admitted;
-use super::transaction::{NO_LEASE, TxnExtras};
 use super::turns::Turn;
 use super::{Call, heartbeats, wording};
 use crate::audit::latency::Layer;
@@ -34,6 +33,7 @@ use crate::audit::receipts;
 use crate::encode::{Item, read};
 use crate::request::{Answer, media};
 use crate::security::ledger;
+use crate::storage::transaction::{NO_LEASE, TxnExtras};
 use crate::{conversion, heavy, quota};
 
 /// Attempts before a write fails with 409. Each conflict means that another write succeeded.

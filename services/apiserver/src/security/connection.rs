@@ -19,7 +19,7 @@ use super::closable::Closer;
 use super::credentials::Credentials;
 use super::lookups::{SnapshotLookups, object_key};
 use super::members::Session;
-use crate::watch::bookmarks::Schedule;
+use crate::respond::bookmarks::Schedule;
 
 /// One client connection. Its certificate is verified once and remembered as long as the answer holds.
 pub struct ConnectionInfo {

@@ -24,6 +24,7 @@ pub mod ledger;
 mod lookups;
 mod members;
 mod node_access;
+pub(crate) mod pods_by_node;
 mod test_switches;
 
 use std::sync::{Arc, OnceLock};
@@ -75,7 +76,7 @@ pub struct Security {
     clock: Arc<dyn Clock>,
     credentials: CredentialStore,
     policy: View<Policy>,
-    pub(crate) nodes: View<crate::pods_by_node::PodsByNode>,
+    pub(crate) nodes: View<pods_by_node::PodsByNode>,
     audit: Option<AuditSink>,
     pub(crate) auditor: Arc<Auditor>,
     /// Unset in a cluster that belongs to no account.

@@ -14,7 +14,7 @@ use wheelhouse_store::Store;
 
 use super::lookups::{self, SnapshotLookups};
 use super::{Derived, View, minor_of};
-use crate::pods_by_node::PodsByNode;
+use crate::security::pods_by_node::PodsByNode;
 
 /// A pod with one of these may grant a claim, a volume or a volume's Secret without naming it.
 const CLAIM_SOURCES: [&str; 2] = ["\"persistentVolumeClaim\"", "\"ephemeral\""];

@@ -10,11 +10,11 @@ use super::created;
 use crate::registry::admission::Admitted;
 use crate::registry::options::{OptionsKind, WriteOptions};
 use crate::registry::own_body::{self, BodyType};
-use crate::registry::transaction::TxnExtras;
 use crate::registry::write::{Decision, Effect, ObjectRef, guaranteed_update, try_replace};
 use crate::registry::{Call, preconditions};
 use crate::request::{Answer, media};
 use crate::respond::Reply;
+use crate::storage::transaction::TxnExtras;
 
 /// 409 if the pod has a node already, is going, or is held back by a scheduling gate.
 pub async fn bind(call: &Call<'_>) -> Answer<(Reply, Admitted)> {

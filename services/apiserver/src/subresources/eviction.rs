@@ -17,11 +17,11 @@ use crate::registry::admission::Admitted;
 use crate::registry::delete_options::DeleteOptions;
 use crate::registry::options::{OptionsKind, WriteOptions};
 use crate::registry::own_body::{self, BodyType};
-use crate::registry::transaction::TxnExtras;
 use crate::registry::write::{Current, Decision, guaranteed_update};
 use crate::registry::{Call, delete, fields, preconditions};
 use crate::request::{Answer, media};
 use crate::respond::Reply;
+use crate::storage::transaction::TxnExtras;
 
 /// 429 where the budget has no disruption left.
 pub async fn evict(call: &Call<'_>) -> Answer<(Reply, Admitted)> {

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use flate2::Compression;
 use futures::{Stream, StreamExt};
 
-use crate::list::gzip::{Member, Part};
+use crate::compress::gzip::{Member, Part};
 
 /// Setting a compressor up costs as much as compressing this many bytes.
 const MIN_BYTES: usize = 8 * 1024;

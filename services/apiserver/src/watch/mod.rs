@@ -14,8 +14,8 @@
 //! A watch of custom resources has a second cursor, on their definition: it ends when what the definition says changes, or when it goes. A watch of
 //! a kind that some minor lacks has one on the version's record, and ends when the kind vanishes. Any other takes the new minor's catalogue.
 
-pub mod bookmarks;
 pub mod cache;
+pub mod feed;
 mod gzip;
 pub mod pace;
 pub mod websocket;
@@ -46,12 +46,12 @@ use crate::encode::{Form, Item};
 use crate::list::options::{Attributes, ListOptions, Selection};
 use crate::request::Answer;
 use crate::request::media::{Encoding, View};
+use crate::respond::bookmarks::Schedule;
 use crate::respond::{Reply, encode_status};
 use crate::server::{ApiServer, Shared};
 use crate::storage::{Freezes, Pinned, Records, Storage};
 use crate::{compress, transit};
 
-use bookmarks::Schedule;
 use cache::EventKey;
 use pace::Pacer;
 
@@ -150,7 +150,7 @@ pub async fn watch(cx: WatchContext<'_>, form: Form, namespace: &str, options: L
         finished: false,
     };
     let cursor = match state.selection.node() {
-        Some(node) => storage.store().watch_mentions(range.clone(), crate::pods_by_node::mention(node), start.after),
+        Some(node) => storage.store().watch_mentions(range.clone(), crate::security::pods_by_node::mention(node), start.after),
         None => storage.store().watch(range.clone(), start.after),
     };
     match cursor {

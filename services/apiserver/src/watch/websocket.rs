@@ -15,7 +15,6 @@ use wheelhouse_streaming::websocket::frame::{decode, encode_head};
 use wheelhouse_streaming::websocket::socket::pong;
 use wheelhouse_streaming::websocket::{self, Frame, Opcode};
 
-use crate::backlog::unless_stalled;
 use crate::body::Body;
 use crate::connect::{upgrade, websocket_accepted};
 use crate::nodes::Stream;
@@ -23,6 +22,7 @@ use crate::registry::Call;
 use crate::request::Answer;
 use crate::request::media::Encoding;
 use crate::respond::Reply;
+use crate::transit::backlog::unless_stalled;
 
 /// A client has only pings and a close to send, and no budget is charged for its frames.
 const MAX_CLIENT_FRAME_BYTES: usize = 4096;

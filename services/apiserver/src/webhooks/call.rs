@@ -119,7 +119,7 @@ impl Place {
         let port = self.url.port_u16().unwrap_or(443);
         let (peer, addresses) = match &self.service {
             Some((namespace, name, port)) => (choose_pod(server, namespace, name, *port).map_err(failed)?, Vec::new()),
-            None if server.is_held() => return Err(failed(crate::held::refusal(host))),
+            None if server.is_held() => return Err(failed(crate::server::held::refusal(host))),
             None => {
                 let addresses = resolve(server.shared.egress().filter(), host, port).await.map_err(failed)?;
                 let mut sorted = addresses.clone();

@@ -19,7 +19,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use wheelhouse_access::admission::Plugin;
-use wheelhouse_access::admission::server::{Matched, Server};
+use wheelhouse_access::admission::server::Matched;
 use wheelhouse_access::admission::webhooks::{Answered, Hook, Refusal, Seen, hooks};
 use wheelhouse_access::admission::{Notes, Request};
 use wheelhouse_meta::Status;
@@ -195,7 +195,7 @@ impl<'h> Asked<'h> {
         let Admission { call, request, surroundings } = admission;
         let Some(matched) = hook.matches(request, object, &call.server.security.lookups()) else { return Ok(None) };
         if call.server.is_held() {
-            call.warn([crate::held::skipped_webhook(&hook.name)]);
+            call.warn([crate::server::held::skipped_webhook(&hook.name)]);
             return Ok(None);
         }
         let mut seen = [None, None];

@@ -13,8 +13,8 @@ use wheelhouse_store::{Store, WatchError};
 use super::encoder::Encoder;
 use super::log::Log;
 use super::pace::Pace;
+use crate::respond::bookmarks;
 use crate::storage::Freezes;
-use crate::watch::bookmarks;
 
 pub struct Cutter {
     pub encoder: Encoder,

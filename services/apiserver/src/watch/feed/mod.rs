@@ -38,9 +38,9 @@ use crate::body::Body;
 use crate::list::options::ListOptions;
 use crate::request::{Answer, media};
 use crate::respond::Reply;
+use crate::respond::bookmarks::Schedule;
 use crate::server::ApiServer;
 use crate::transit;
-use crate::watch::bookmarks::Schedule;
 
 use cutter::Cutter;
 use encoder::{Encoder, Refusal};

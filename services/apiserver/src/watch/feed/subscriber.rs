@@ -14,8 +14,8 @@ use super::Feed;
 use super::log::{Batch, Next};
 use super::pace::Pace;
 use crate::request::media::Encoding;
+use crate::respond::bookmarks::Schedule;
 use crate::respond::encode_status;
-use crate::watch::bookmarks::Schedule;
 
 /// Where a subscriber begins.
 pub struct Start {

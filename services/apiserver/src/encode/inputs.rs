@@ -7,8 +7,8 @@ use serde_json::{Map, Value};
 use wheelhouse_objects::resource::Resource;
 use wheelhouse_schema::scan::Scanner;
 
-use super::Verbatim;
-use super::verbatim::Member;
+use super::verbatim::Verbatim;
+use crate::encode::verbatim::Member;
 
 /// Each member of an object is compared with each field, and a tenant chooses both numbers.
 const MAX_PATHS: usize = 32;
