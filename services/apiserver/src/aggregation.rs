@@ -35,9 +35,11 @@ use wheelhouse_objects::resource::Catalogue;
 use wheelhouse_runtime::lenient_eof::lenient_eof;
 use wheelhouse_runtime::tls;
 
+use crate::body::ProxyBody;
 use crate::connect::{endpoint_of_service, upgrade};
 use crate::discovery::extra::{ExtraGroup, ExtraGroups};
-use crate::nodes::reach::{self, ProxyBody, is_fine, no_body, strip_credentials, strip_hop_by_hop};
+use crate::metrics::Availability;
+use crate::nodes::reach::{self, is_fine, no_body, strip_credentials, strip_hop_by_hop};
 use crate::request::Answer;
 use crate::request::path::RequestInfo;
 use crate::respond::Reply;
@@ -80,16 +82,6 @@ pub struct Backends {
     by_version: BTreeMap<(String, String), Backend>,
     /// By the APIService's name.
     pub availability: BTreeMap<String, Availability>,
-}
-
-/// An APIService's condition `Available`, for metrics.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Availability {
-    pub is_available: bool,
-    /// The time of the last transition.
-    pub since: String,
-    /// One of the `available-controller`'s reasons for a failure, or `UnknownReason`.
-    pub reason: &'static str,
 }
 
 impl Availability {
@@ -153,7 +145,7 @@ impl Backend {
     /// The check acts as the API server's own user and still gets through.
     async fn admit(&self, server: &ApiServer, user: &User) -> Answer<()> {
         let name = format!("{}.{}", self.version, self.group);
-        let is_available = || server.backends().current(&**server.store()).availability.get(&name).is_some_and(|last| last.is_available);
+        let is_available = || server.extensions.backends.current(&**server.store()).availability.get(&name).is_some_and(|last| last.is_available);
         if is_available() || user.name == Identity::loopback().user {
             return Ok(());
         }
@@ -193,7 +185,7 @@ pub fn backend(server: &ApiServer, catalogue: &Catalogue, info: &RequestInfo) ->
     let path = info.path.strip_prefix("/openapi/v3").unwrap_or(&info.path);
     let mut parts = path.strip_prefix("/apis/")?.split('/');
     let (group, version) = (parts.next()?, parts.next().filter(|version| !version.is_empty())?);
-    let found = server.backends().current(&**server.store()).by_version.get(&(group.to_owned(), version.to_owned())).cloned()?;
+    let found = server.extensions.backends.current(&**server.store()).by_version.get(&(group.to_owned(), version.to_owned())).cloned()?;
     let is_own = catalogue.serves(group, version) || server.custom(catalogue.minor()).discovery(&format!("/apis/{group}/{version}")).is_some();
     (!is_own).then_some(found)
 }
@@ -227,7 +219,7 @@ pub async fn proxy(
     *request.headers_mut() = headers;
     let response = backend.send(server, request).await;
     let response = response.map_err(|why| Box::new(Status::service_unavailable(format!("error trying to reach service: {why}"))))?;
-    server.answers().answered(backend);
+    server.extensions.answers.answered(backend);
     if response.status() != StatusCode::SWITCHING_PROTOCOLS {
         return Ok(reach::relay(response));
     }
@@ -322,7 +314,7 @@ fn others(server: &ApiServer) -> Vec<Backend> {
     if server.nodes().access().is_none() {
         return Vec::new();
     }
-    let mut backends: Vec<Backend> = server.backends().current(&**server.store()).by_version.values().cloned().collect();
+    let mut backends: Vec<Backend> = server.extensions.backends.current(&**server.store()).by_version.values().cloned().collect();
     backends.retain(|backend| server.catalogue().is_ok_and(|own| !own.serves(&backend.group, &backend.version)));
     backends.sort_by_key(|backend| (std::cmp::Reverse(backend.priority), backend.group.clone(), backend.version.clone()));
     backends
@@ -331,7 +323,7 @@ fn others(server: &ApiServer) -> Vec<Backend> {
 /// What a server says about itself at a path, as it was said a moment ago.
 async fn answer(server: &ApiServer, backend: &Backend, path: &str) -> Option<Arc<Value>> {
     let key = (backend.group.clone(), backend.version.clone(), path.to_owned());
-    if let Some((at, known)) = server.answers().0.lock().get(&key)
+    if let Some((at, known)) = server.extensions.answers.0.lock().get(&key)
         && at.elapsed() < if known.is_some() { FRESH } else { FRESH_FAILURE }
     {
         return known.clone();
@@ -340,7 +332,7 @@ async fn answer(server: &ApiServer, backend: &Backend, path: &str) -> Option<Arc
         return None;
     }
     let answer = tokio::time::timeout(DISCOVERY_TIME, ask(server, backend, path)).await.ok().flatten().map(Arc::new);
-    server.answers().0.lock().insert(key, (Instant::now(), answer.clone()));
+    server.extensions.answers.0.lock().insert(key, (Instant::now(), answer.clone()));
     answer
 }
 

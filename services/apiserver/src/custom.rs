@@ -31,7 +31,6 @@ use wheelhouse_schema::Minor;
 use crate::discovery;
 use crate::discovery::Listed;
 use crate::discovery::aggregated::Resources;
-use crate::registry::Call;
 use crate::request::Answer;
 use crate::request::path::RequestInfo;
 use crate::security::derived::Derived;
@@ -71,16 +70,6 @@ impl Derived for CustomResources {
     }
 }
 
-/// Refuses to create the object `name` while its definition is being deleted.
-pub fn check_create(call: &Call<'_>, name: &str) -> Answer<()> {
-    let resource = call.resource();
-    let info = resource.info();
-    if resource.is_custom() && call.server.custom(call.minor()).definition(info.group, info.plural).is_none_or(|definition| definition.terminating) {
-        return Err(Status::forbidden(&resource.group_resource, name, "create not allowed while custom resource definition is terminating").into());
-    }
-    Ok(())
-}
-
 impl CustomResources {
     pub fn new(cache: Arc<Cache>) -> Self {
         Self { cache, ..Self::default() }
@@ -98,6 +87,11 @@ impl CustomResources {
 
     fn definition(&self, group: &str, plural: &str) -> Option<&Definition> {
         self.definitions.get(format!("{plural}.{group}").as_str())?.definition(self.minor, &self.cache, &self.names)
+    }
+
+    /// False once the definition is being deleted.
+    pub fn takes_objects(&self, group: &str, plural: &str) -> bool {
+        self.definition(group, plural).is_some_and(|definition| !definition.terminating)
     }
 
     pub fn find(&self, group: &str, version: &str, plural: &str) -> Option<&Arc<Resource>> {

@@ -46,13 +46,13 @@ pub async fn track(server: &Arc<ApiServer>, token: &str, warnings: &Mutex<Vec<St
     server.metrics.legacy_token_used(used.class);
 
     let LegacyUse { namespace, secret, secret_uid, last_used: Some(date), .. } = used else { return };
-    if !server.label_writes.try_begin(&secret_uid, server.clock.now()) {
+    if !server.writes.token_labels.try_begin(&secret_uid, server.clock.now()) {
         return;
     }
     let client = Client::new(Arc::new(InProcess(Arc::clone(server)))).user_agent("kube-apiserver").identity(Identity::loopback());
     let patch = json!({"metadata": {"uid": secret_uid, "labels": {LAST_USED_LABEL: date}}});
     match client.api("", "v1", "secrets", &namespace).patch::<Value>(&secret, "", PatchKind::Merge, "", &patch).await {
-        Ok(_) => drop(server.label_writes.0.lock().remove(&secret_uid)),
+        Ok(_) => drop(server.writes.token_labels.0.lock().remove(&secret_uid)),
         Err(error) => tracing::info!(namespace, secret, %error, "failed to label a token Secret with its last use"),
     }
 }

@@ -4,7 +4,7 @@
 //!  TLS connection, or a call in this process
 //!         | connection.rs
 //!         v
-//!  server.rs: authenticate -> limit -> impersonate -> authorize -> dispatch.rs
+//!  pipeline.rs: authenticate -> impersonate -> limit -> authorize -> dispatch.rs
 //!         |                                                |
 //!  nonresource.rs: discovery, OpenAPI, health        registry/: create, update, patch, delete, scale
 //!                                                    list/, watch/: streamed reads
@@ -14,6 +14,7 @@
 //!
 //! Objects are `serde_json::Value`s on their way in and bytes at rest ([`stored`]); a read in the stored version copies bytes. What the
 //! server knows about kinds comes from the [`resource::Catalogue`], which all clusters of one minor share ([`version`]).
+//! Both are in [`wheelhouse_objects`]. Backups, imports and upgrades are in [`wheelhouse_maintenance`].
 
 mod aggregation;
 pub mod audit;
@@ -28,11 +29,11 @@ mod conversion;
 mod custom;
 mod discovery;
 mod dispatch;
-pub mod downloads;
 mod encode;
 mod flow;
 mod health;
 mod heavy;
+mod host;
 mod leases;
 mod legacy_tokens;
 mod list;
@@ -40,6 +41,7 @@ mod maintenance;
 mod metrics;
 pub mod nodes;
 mod nonresource;
+mod pipeline;
 mod quota;
 mod registry;
 mod request;
@@ -76,6 +78,7 @@ pub mod shortcuts {
 
 pub use config::{Config, Limits, NodeNetwork, PublicAddress};
 pub use connection::{ClusterExecutor, InProcess, Origin, serve_connection};
+pub use host::downloads;
 pub use maintenance::{etcd_snapshot, scrape, version};
 pub use nodes::{NodeAccess, Peers};
 pub use security::{AuditLog, AuditSink, ConnectionInfo, Credentials, Security, audit_log};

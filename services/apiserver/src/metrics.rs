@@ -1,7 +1,7 @@
 //! The cluster's metrics, under upstream's names. One set per API server, gone with it.
 //!
 //! Labels are verbs, resources, scopes and codes that this server knows, never what a client sent, so the series are bounded. A cluster may
-//! define any number of resources, so past [`MAX_LABEL_SETS`] a family counts in `resource="other"`. [`crate::scrape`] builds the pages.
+//! define any number of resources, so past [`MAX_LABEL_SETS`] a family counts in `resource="other"`. [`wheelhouse_maintenance::scrape`] builds the pages.
 
 mod security;
 
@@ -12,18 +12,19 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use wheelhouse_access::authn::legacy_use::Class;
 use wheelhouse_base::Timestamp;
-use wheelhouse_maintenance::scrape::SLI;
 use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::budget::Account;
 use wheelhouse_runtime::metrics::{Collection, Counter, Gauge, Histogram, Labels};
 
-use crate::aggregation::Availability;
 use crate::request::path::RequestInfo;
 
 pub use security::PodVerdict;
 
 /// Upstream's buckets, fewer of them.
 const SECONDS: &[f64] = &[0.005, 0.025, 0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1.0, 2.0, 5.0, 15.0, 60.0];
+
+/// Availability rules read the buckets 1, 5 and 30.
+const SLI_SECONDS: &[f64] = &[0.05, 0.1, 0.2, 0.4, 1.0, 2.0, 5.0, 10.0, 30.0, 60.0];
 
 const WAIT_SECONDS: &[f64] = &[0.0, 0.005, 0.02, 0.05, 0.1, 0.2, 0.5, 1.0, 2.0, 5.0, 10.0, 15.0];
 
@@ -50,8 +51,6 @@ const EXPIRY_SECONDS: &[f64] = &[
 
 /// Label sets of one family. A busy cluster with a hundred custom resources uses about half.
 const MAX_LABEL_SETS: usize = 2000;
-
-pub const SLI: &str = "apiserver_request_sli_duration_seconds";
 
 pub struct ServerMetrics {
     metrics: Metrics,
@@ -371,6 +370,16 @@ fn scope_label(info: &RequestInfo) -> &'static str {
     } else {
         "namespace"
     }
+}
+
+/// An APIService's condition `Available`, for metrics.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Availability {
+    pub is_available: bool,
+    /// The time of the last transition.
+    pub since: String,
+    /// One of the `available-controller`'s reasons for a failure, or `UnknownReason`.
+    pub reason: &'static str,
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use wheelhouse_meta::Status;
 use wheelhouse_schema::{Gate, Minor};
 
 use crate::aggregation;
-use crate::discovery::extra::ExtraGroups;
+use crate::discovery::extra::{ExtraGroup, ExtraGroups, METRICS_GROUP};
 use crate::discovery::{self, Others};
 use crate::health;
 use crate::maintenance::scrape::scrape;
@@ -41,7 +41,7 @@ pub async fn serve(server: &ApiServer, minor: Minor, parts: &request::Parts, inf
         "/" => {
             let mut paths = documents.paths.clone();
             paths.extend(server.custom(minor).paths());
-            paths.extend(server.extra_groups(minor).await.paths());
+            paths.extend(extra_groups(server, minor).await.paths());
             paths.sort();
             let body = json!({"paths": paths});
             return Ok(Reply::ok(media::JSON, body.to_string()));
@@ -68,7 +68,7 @@ pub async fn serve(server: &ApiServer, minor: Minor, parts: &request::Parts, inf
     if let Some(reply) = documents.openapi(path, query, headers, &server.custom(minor), &others).await {
         return Ok(reply);
     }
-    let extra = if path.starts_with("/apis") { server.extra_groups(minor).await } else { ExtraGroups::default() };
+    let extra = if path.starts_with("/apis") { extra_groups(server, minor).await } else { ExtraGroups::default() };
     if let Some(reply) = documents.discovery(path, headers, &server.custom(minor), &extra)? {
         return Ok(reply);
     }
@@ -85,9 +85,19 @@ async fn known(server: &ApiServer, minor: Minor, path: &str) -> bool {
     path == "/"
         || is_among(&server.shared.documents_of(minor).paths)
         || is_among(&server.custom(minor).paths())
-        || is_among(&server.extra_groups(minor).await.paths())
+        || is_among(&extra_groups(server, minor).await.paths())
 }
 
 fn issuer(content_type: &'static str, body: String) -> Reply {
     Reply::ok(content_type, body).with_header(header::CACHE_CONTROL, HeaderValue::from_static(ISSUER_CACHE))
+}
+
+/// Groups beside the built-in and the cluster's own.
+async fn extra_groups(server: &ApiServer, minor: Minor) -> ExtraGroups {
+    let mut groups = aggregation::groups(server).await;
+    // Whoever brings a metrics server of their own means it.
+    if server.serves_node_metrics() && !groups.0.iter().any(|group| group.name == METRICS_GROUP) {
+        groups.0.push(ExtraGroup::metrics(minor));
+    }
+    groups
 }

@@ -1,7 +1,7 @@
 //! The cluster's memory budget for data in transit: request bodies while they are processed, and responses until their clients have read them.
 //!
 //! Priority and fairness counts requests and releases a seat before the response is sent, so it does not bound memory. What does not fit this
-//! account gets a 429 with `Retry-After`, and other clusters on the host are unaffected. [`crate::transit::backlog`] reclaims bytes from stalled clients.
+//! account gets a 429 with `Retry-After`, and other clusters on the host are unaffected. [`backlog`] reclaims bytes from stalled clients.
 
 pub mod backlog;
 
@@ -13,8 +13,7 @@ use wheelhouse_meta::Status;
 pub use wheelhouse_objects::budget::{charge_records, too_many_requests};
 use wheelhouse_runtime::budget::{Account, Charge, Exhausted};
 
-use crate::body::Body;
-use crate::nodes::reach::ProxyBody;
+use crate::body::{Body, ProxyBody};
 use crate::request::Answer;
 
 /// A write holds its body as bytes and as several decoded trees.

@@ -27,8 +27,7 @@ use wheelhouse_store::Store;
 pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
 pub const REQUESTS: &str = "apiserver_request_total";
-/// Availability rules read the buckets 1, 5 and 30.
-const SLI_SECONDS: &[f64] = &[0.05, 0.1, 0.2, 0.4, 1.0, 2.0, 5.0, 10.0, 30.0, 60.0];
+pub const SLI: &str = "apiserver_request_sli_duration_seconds";
 
 /// Which series a page has. Hosts send these names to each other.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

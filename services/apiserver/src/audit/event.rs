@@ -11,9 +11,9 @@ use wheelhouse_access::{Target, User};
 use wheelhouse_base::Timestamp;
 use wheelhouse_meta::Status;
 
+use super::PATCH_PREFIX;
 use super::bodies::{self, Kept, Omitted};
 use crate::security::{AuditTrail, Exchange, Seen};
-use crate::webhooks::audit::PATCH_PREFIX;
 
 /// Kubernetes' limit.
 const MAX_USER_AGENT_BYTES: usize = 1024;

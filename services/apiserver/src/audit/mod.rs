@@ -1,7 +1,7 @@
 //! From a request to the events in its tenant's audit log.
 //!
 //! ```text
-//! authenticate --> begin: policy, wait for room, RequestReceived --> handler: bodies.rs, receipts.rs --> finish --> Recorder
+//! authenticate --> begin: policy, wait for room, RequestReceived --> handler: bodies.rs, a receipt   --> finish --> Recorder
 //!                                                                                                          |
 //!                                          later.rs: a stream ends, or a write's outcome becomes known <---'
 //! ```
@@ -37,12 +37,15 @@ use crate::request::path::RequestInfo;
 use crate::security::{AuditTrail, Exchange, Seen};
 use crate::server::ApiServer;
 
+pub use crate::host::{HOST_PREFIX, HostRequest, HostRoutes};
 pub(crate) use event::plain_line;
-pub use host_routes::{HOST_PREFIX, HostRequest, HostRoutes};
 pub(crate) use host_routes::{is_host_route, serve_host_route};
 pub use later::StreamPermit;
 pub use receipts::Receipts;
 pub use wheelhouse_maintenance::backup::receipts::Committed;
+
+/// A patch shows parts of the object, so events have it only from level `Request` on.
+pub(crate) const PATCH_PREFIX: &str = "patch.webhook.admission.k8s.io/";
 
 /// How long a request waits for the spool's disk before it gets a 429.
 const ROOM_TIMEOUT: Duration = Duration::from_secs(30);
@@ -123,6 +126,11 @@ impl Auditor {
 
     fn recorder(&self) -> Option<&dyn Recorder> {
         self.recorder.get().map(|(recorder, _)| &**recorder)
+    }
+
+    /// The id that receipts name. 0 without a recorder.
+    pub fn replica(&self) -> u64 {
+        self.recorder.get().map_or(0, |(_, replica)| *replica)
     }
 
     /// What the policy asks for a request. The first call decides, so it must follow authentication.

@@ -16,6 +16,7 @@ use wheelhouse_meta::Status;
 use wheelhouse_meta::gotext::quote;
 use wheelhouse_meta::gvk::GroupResource;
 use wheelhouse_mvcc::Snapshot;
+use wheelhouse_objects::stored;
 use wheelhouse_streaming::carry;
 
 use super::links::{Links, Page};
@@ -156,10 +157,10 @@ fn endpoint(server: &ApiServer, snapshot: &Snapshot, namespace: &str, name: &str
     let end = wheelhouse_mvcc::command::prefix_end(prefix.as_bytes());
     let mut ready = Vec::new();
     for record in snapshot.range(prefix.as_bytes(), Some(&end)) {
-        if wheelhouse_objects::stored::labels(&record.value).get("kubernetes.io/service-name").is_none_or(|of| of != name) {
+        if stored::labels(&record.value).get("kubernetes.io/service-name").is_none_or(|of| of != name) {
             continue;
         }
-        let Ok(slice) = wheelhouse_objects::stored::decode(&record.value, &slices.stored_api_version, "EndpointSlice", record.mod_revision) else {
+        let Ok(slice) = stored::decode(&record.value, &slices.stored_api_version, "EndpointSlice", record.mod_revision) else {
             continue;
         };
         ready.extend(addresses_of(&slice, port));

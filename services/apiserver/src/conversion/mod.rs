@@ -70,7 +70,7 @@ pub async fn records(server: &ApiServer, resource: &Resource, mut records: Vec<A
     let remembered = |records: &mut Vec<Arc<KeyValue>>| {
         let mut missing = Vec::new();
         for (at, record) in records.iter_mut().enumerate() {
-            match server.converted.get(resource.index, record) {
+            match server.extensions.converted.get(resource.index, record) {
                 Some(converted) => *record = converted,
                 None if is_served_version(resource, record) => {}
                 None => missing.push(at),
@@ -80,7 +80,7 @@ pub async fn records(server: &ApiServer, resource: &Resource, mut records: Vec<A
     };
     let missing = remembered(&mut records);
     let Some(first) = missing.first() else { return Ok(records) };
-    let _turn = server.converted.turn(resource.index, records[*first].mod_revision).await;
+    let _turn = server.extensions.converted.turn(resource.index, records[*first].mod_revision).await;
     let missing = remembered(&mut records);
     let mut rest = missing.as_slice();
     while !rest.is_empty() {
@@ -90,7 +90,7 @@ pub async fn records(server: &ApiServer, resource: &Resource, mut records: Vec<A
         let objects = convert(server, webhook, objects, &resource.api_version).await?;
         for (at, object) in batch.iter().zip(objects) {
             let converted = Arc::new(KeyValue { value: shown(resource, object), ..(*records[*at]).clone() });
-            server.converted.put(resource.index, &converted);
+            server.extensions.converted.put(resource.index, &converted);
             records[*at] = converted;
         }
     }

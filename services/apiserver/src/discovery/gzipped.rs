@@ -13,8 +13,8 @@ use parking_lot::Mutex;
 use wheelhouse_schema::openapi::Document;
 
 use super::{has_tag, hashed};
-use crate::compress::gzip::Part;
-use crate::compress::{MIN_BYTES, accepts_gzip, gzip};
+use crate::compress::gzip::{self, Part};
+use crate::compress::{MIN_BYTES, accepts_gzip};
 use crate::respond::Reply;
 
 #[derive(Default)]

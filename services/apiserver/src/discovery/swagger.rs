@@ -11,8 +11,8 @@ use wheelhouse_schema::openapi::{Addition, Documents, V2_PROTOBUF_CONTENT_TYPE};
 
 use super::gzipped::deflate;
 use super::{has_tag, hashed};
-use crate::compress::gzip::Part;
-use crate::compress::{accepts_gzip, gzip};
+use crate::compress::accepts_gzip;
+use crate::compress::gzip::{self, Part};
 use crate::request::media::JSON;
 use crate::respond::Reply;
 

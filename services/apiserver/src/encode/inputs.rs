@@ -7,8 +7,7 @@ use serde_json::{Map, Value};
 use wheelhouse_objects::resource::Resource;
 use wheelhouse_schema::scan::Scanner;
 
-use super::verbatim::Verbatim;
-use crate::encode::verbatim::Member;
+use super::verbatim::{Member, Verbatim};
 
 /// Each member of an object is compared with each field, and a tenant chooses both numbers.
 const MAX_PATHS: usize = 32;

@@ -5,6 +5,8 @@ pub mod scrape;
 pub mod version;
 mod writer;
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use http::Method;
 use wheelhouse_maintenance::{self as maintenance, backup, import};
@@ -19,7 +21,7 @@ pub use writer::Writer;
 
 pub async fn backup(writer: Writer<'_>, catalogue: &Catalogue, method: &Method, path: &str, query: &Query, body: &Bytes) -> Answer<Reply> {
     let Writer { server, warnings, .. } = writer;
-    let past = server.past().map(|past| &**past);
+    let past = server.past().map(Arc::as_ref);
     let request = backup::Request { cluster: server.cluster(), catalogue, past, memory: server.transit(), query, body, warnings, registry: &writer };
     backup::serve(request, method, path).await.map(Reply::from)
 }

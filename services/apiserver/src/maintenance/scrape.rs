@@ -1,5 +1,7 @@
 //! Gives the API server's metrics to [`wheelhouse_maintenance::scrape`].
 
+use std::sync::Arc;
+
 use wheelhouse_maintenance::scrape::{Scrape, Series};
 pub use wheelhouse_maintenance::scrape::{Source, View};
 use wheelhouse_objects::resource::Catalogue;
@@ -8,11 +10,6 @@ use wheelhouse_runtime::metrics::{Collection, Labels};
 use crate::server::ApiServer;
 
 impl ApiServer {
-    /// Sets the host's part of the metrics, once.
-    pub fn set_scrape_source(&self, source: Box<dyn Source>) {
-        self.scrape_source.get_or_init(|| source);
-    }
-
     /// This replica's series, with the label `replica`. Does not load an unloaded store.
     pub fn replica_page(&self, view: View) -> String {
         scrape(self).replica_page(view)
@@ -20,12 +17,12 @@ impl ApiServer {
 }
 
 pub(crate) fn scrape(server: &ApiServer) -> Scrape<'_> {
-    Scrape { series: server, store: &**server.store(), source: server.scrape_source.get().map(Box::as_ref), started: server.started }
+    Scrape { series: server, store: &**server.store(), source: server.host.scrape_source.get().map(Box::as_ref), started: server.started }
 }
 
 impl Series for ApiServer {
     fn catalogue(&self) -> Option<&Catalogue> {
-        Some(Self::catalogue(self).ok()?)
+        Self::catalogue(self).ok().map(Arc::as_ref)
     }
 
     fn refresh(&self) {
@@ -33,7 +30,7 @@ impl Series for ApiServer {
             return self.observe_requests();
         }
         self.observe();
-        self.metrics.api_services(&self.backends().current(&**self.store()).availability);
+        self.metrics.api_services(&self.extensions.backends.current(&**self.store()).availability);
     }
 
     fn collect(&self, view: View, page: &mut Collection, rewrite: &dyn Fn(&str, &mut Labels) -> bool) {

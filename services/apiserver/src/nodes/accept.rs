@@ -72,7 +72,7 @@ pub fn answer(
 /// Holds a node's tunnel until it ends.
 async fn hold(server: Arc<ApiServer>, node: String, peer: Option<SocketAddr>, upgrade: OnUpgrade) {
     let Ok(upgraded) = upgrade.await else { return };
-    let mut builder = http2::Builder::new(crate::ClusterExecutor);
+    let mut builder = http2::Builder::new(crate::connection::ClusterExecutor);
     builder
         .timer(TokioTimer::new())
         .initial_stream_window_size(STREAM_WINDOW)

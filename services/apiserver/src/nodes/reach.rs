@@ -6,7 +6,6 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::StreamExt;
 use http::{HeaderMap, Request, Response, StatusCode, header, response};
-use http_body_util::combinators::UnsyncBoxBody;
 use http_body_util::{BodyDataStream, BodyExt, Limited};
 use hyper::body::Incoming;
 use hyper::client::conn::http1;
@@ -21,13 +20,11 @@ use wheelhouse_runtime::tls::TlsError;
 use super::tunnels::DialError;
 use super::{Kubelet, NodeAccess, Nodes, Stream};
 use crate::body::Body;
+pub use crate::body::ProxyBody;
 use crate::respond::Reply;
 
 /// A handshake with a kubelet or a pod, through a tunnel that stands.
 const HANDSHAKE: Duration = Duration::from_secs(10);
-
-/// A request's body on its way through.
-pub type ProxyBody = UnsyncBoxBody<Bytes, Box<dyn std::error::Error + Send + Sync>>;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ReachError {

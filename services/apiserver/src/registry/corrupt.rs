@@ -13,8 +13,7 @@ use wheelhouse_mvcc::Txn;
 use wheelhouse_objects::repair;
 use wheelhouse_schema::Gate;
 
-use super::Call;
-use crate::audit::receipts;
+use super::{Call, authors};
 use crate::encode::Form;
 use crate::request::Answer;
 use crate::respond::{Reply, encode_status};
@@ -52,7 +51,7 @@ pub async fn delete(call: &Call<'_>, form: &Form, dry_run: bool) -> Answer<Reply
         return Err(Status::conflict(&resource.group_resource, target.name, why).into());
     }
     let txn = Txn::default().if_mod_revision(target.key(), record.mod_revision).delete(target.key());
-    if !dry_run && receipts::commit(call, txn, &state, &target.key(), None, &resource.group_resource).await?.is_none() {
+    if !dry_run && authors::commit(call, txn, &state, &target.key(), None, &resource.group_resource).await?.is_none() {
         return Err(target.conflict());
     }
     let details = StatusDetails { name: target.name.to_owned(), kind: resource.info().kind.to_owned(), ..StatusDetails::default() };

@@ -21,7 +21,6 @@ use super::incoming::{Incoming, Replay};
 use super::options::{OptionsKind, WriteOptions};
 use super::write::{Decision, Effect, ObjectRef, Written, guaranteed_update};
 use super::{Call, meta, object_reply};
-use crate::custom;
 use crate::request::Answer;
 use crate::respond::Reply;
 use crate::storage::transaction::TxnExtras;
@@ -68,7 +67,7 @@ pub(super) struct Valid {
 
 /// The phases that a conflict does not repeat. Only a restore passes a `uid`.
 pub(super) async fn prepare(call: &Call<'_>, object: Incoming, dry_run: bool, name_attempt: u64, uid: Option<&str>) -> Answer<Valid> {
-    custom::check_create(call, object.name())?;
+    check_definition(call, object.name())?;
     let (mut object, sent) = object.into_stored(call.resource());
     object.metadata_mut().remove("resourceVersion");
     let mutated = call.admit_mutating(Operation::Create, &mut object, None, dry_run).await?;
@@ -149,4 +148,14 @@ async fn name_taken(call: &Call<'_>, valid: &Valid, existing: &Value, dry_run: b
         status.message.insert_str(0, "object is being deleted: ");
     }
     status.into()
+}
+
+/// Refuses to create the object `name` while its definition is being deleted.
+fn check_definition(call: &Call<'_>, name: &str) -> Answer<()> {
+    let resource = call.resource();
+    let info = resource.info();
+    if resource.is_custom() && !call.server.custom(call.minor()).takes_objects(info.group, info.plural) {
+        return Err(Status::forbidden(&resource.group_resource, name, "create not allowed while custom resource definition is terminating").into());
+    }
+    Ok(())
 }

@@ -20,6 +20,7 @@
 //! No lock is held between reading and committing. An object, its allocations and its quota usage commit together or not at all.
 
 pub mod admission;
+mod authors;
 mod call;
 mod changes;
 mod cluster_hooks;

@@ -1,7 +1,7 @@
 //! Writes an object from a backup. It passes the same phases as a client's create or update, with two differences.
 //!
 //! A new object keeps its uid, so that references to it stay valid. And no field manager takes over its fields: they keep the owners that they
-//! had, so that the next server-side apply does not conflict with the restore. No route leads here except through [`wheelhouse_maintenance::backup`].
+//! had, so that the next server-side apply does not conflict with the restore. No route leads here except through [`wheelhouse_maintenance`].
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -27,9 +27,8 @@ use wheelhouse_objects::status::is_refusal;
 
 use super::admission::Admitted;
 use super::turns::Turn;
-use super::{Call, heartbeats, wording};
+use super::{Call, authors, heartbeats, wording};
 use crate::audit::latency::Layer;
-use crate::audit::receipts;
 use crate::encode::{Item, read};
 use crate::request::{Answer, media};
 use crate::security::ledger;
@@ -253,7 +252,7 @@ impl Writer<'_> {
             }
             Ok(None) => {
                 if self.turn.is_none() {
-                    self.turn = self.call.server.turns.take(&contended).await;
+                    self.turn = self.call.server.writes.turns.take(&contended).await;
                 }
                 Ok(None)
             }
@@ -297,18 +296,18 @@ impl Writer<'_> {
             heartbeats::wait_to_commit(&*server.clock).await;
         }
         let lease = match strategy.ttl {
-            Some(ttl) => server.ttl_leases.current(&server.storage, ttl).await?,
+            Some(ttl) => server.writes.ttl_leases.current(&server.storage, ttl).await?,
             None => NO_LEASE,
         };
         let created = stored.clone().filter(|_| write.effect == Effect::Create);
         let granting = stored.as_ref().filter(|value| ledger::may_grant_access(self.resource.info().plural, value)).cloned();
         let mut txn = extras.into_txn(&self.key, write.replaced, stored, lease);
         if let Some(value) = granting {
-            ledger::record_write(self.call, &self.key, &value, base, &mut txn)?;
+            authors::record_write(self.call, &self.key, &value, base, &mut txn)?;
         }
         // Controllers and kubelets retry by themselves, so their frequent writes do not pay for a receipt.
         if self.call.fence.is_none() && !(is_heartbeat && write.effect == Effect::Update) {
-            return receipts::commit(self.call, txn, base, &self.key, created, &self.resource.group_resource).await;
+            return authors::commit(self.call, txn, base, &self.key, created, &self.resource.group_resource).await;
         }
         let timer = self.call.trail.timer(Layer::Store);
         let outcome = server.storage.commit(txn, self.call.fence, &self.resource.group_resource).await?;

@@ -80,6 +80,7 @@ fn policy_key(key: &str) -> Option<(PolicyKind, &str, &str)> {
 }
 
 /// A derived value that keeps itself current.
+#[derive(Default)]
 pub(crate) struct View<D>(RwLock<State<D>>);
 
 #[derive(Default)]

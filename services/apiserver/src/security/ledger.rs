@@ -21,9 +21,7 @@ use wheelhouse_store::{Store, WatchError};
 
 use super::lookups::object_key;
 use super::{AuditTrail, ConnectionInfo, Security};
-use crate::audit::HostRoutes;
-use crate::registry::Call;
-use crate::server::ApiServer;
+use crate::host::HostRoutes;
 use crate::transit::too_many_requests;
 
 /// Starts every entry's key. A restore keeps the entries, and a clone copies those of objects.
@@ -60,22 +58,6 @@ pub struct Author {
     pub creators: Vec<String>,
     /// They restore an object that somebody else may have created.
     pub is_restore: bool,
-}
-
-impl Author {
-    pub(crate) fn of(call: &Call<'_>) -> Self {
-        let members = call.server.security.members.get();
-        let creators = members.and_then(|members| members.key.creators(&authn::bearer_token(call.headers)?)).unwrap_or_default();
-        let seen = call.trail.seen();
-        Self { user: seen.user.as_ref().unwrap_or(call.user).clone(), entry: seen.ledger_entry.clone(), creators, is_restore: seen.is_restore }
-    }
-}
-
-impl ApiServer {
-    /// Sets who records the creators of credentials, once.
-    pub fn set_ledger(&self, ledger: Arc<dyn Ledger>) {
-        self.security.ledger.get_or_init(|| ledger);
-    }
 }
 
 /// The key of the entry of the object that is stored at `key`.
@@ -153,14 +135,6 @@ pub(crate) fn may_grant_access(plural: &str, value: &[u8]) -> bool {
         "certificatesigningrequests" | "rolebindings" | "clusterrolebindings" => true,
         _ => false,
     }
-}
-
-#[cold]
-pub(crate) fn record_write(call: &Call<'_>, key: &[u8], value: &[u8], base: &Snapshot, txn: &mut Txn) -> Answer<()> {
-    if let Some(ledger) = call.server.security.ledger.get() {
-        call.warn(ledger.record_write(&Author::of(call), key, value, base, txn)?);
-    }
-    Ok(())
 }
 
 impl Security {

@@ -113,7 +113,7 @@ pub async fn watch(cx: WatchContext<'_>, form: Form, namespace: &str, options: L
     let range = range_of(&form, namespace, &options.selection);
     let now = Instant::now();
     let end = now + life(options.timeout_seconds);
-    let (events, storage_index) = (&cx.server.events, form.resource.storage_index);
+    let (events, storage_index) = (&cx.server.watches.events, form.resource.storage_index);
     let mut state = State {
         shared: events.frames.open(storage_index),
         attributes: options.selection.reads_value().then(|| events.attributes.open(storage_index)),
@@ -143,7 +143,7 @@ pub async fn watch(cx: WatchContext<'_>, form: Form, namespace: &str, options: L
         pending: VecDeque::new(),
         pending_bytes: 0,
         shown: 0,
-        pacer: (!cx.is_in_process).then(|| Pacer::new(&cx.server.watch_pace)),
+        pacer: (!cx.is_in_process).then(|| Pacer::new(&cx.server.watches.pace)),
         has_delivered: false,
         paused_until: None,
         first_row: true,

@@ -5,10 +5,8 @@
 use serde_json::{Value, json};
 use wheelhouse_access::admission::webhooks::Hook;
 
+use crate::audit::PATCH_PREFIX;
 use crate::security::AuditTrail;
-
-/// A patch shows parts of the object, so events have it only from level `Request` on.
-pub const PATCH_PREFIX: &str = "patch.webhook.admission.k8s.io/";
 
 /// One call of a webhook.
 #[derive(Clone, Copy)]

@@ -77,7 +77,7 @@ pub async fn send_announcing(
         Ok(answer) => answer,
         Err(_) => {
             // The peer may have vanished without closing its connections.
-            server.webhook_pool.forget(place.host_and_port());
+            server.extensions.webhook_pool.forget(place.host_and_port());
             Err(failed("context deadline exceeded".to_owned()))
         }
     }
@@ -134,7 +134,7 @@ impl Place {
         let (connection, response) = 'sent: {
             // The peer may be closing an idle connection just now. Repeating a review is safe: a
             // conflict repeats it too.
-            if let Some(mut connection) = server.webhook_pool.take(&key) {
+            if let Some(mut connection) = server.extensions.webhook_pool.take(&key) {
                 match connection.send(&self.url, request.clone()).await {
                     Ok(response) if response.status() != StatusCode::REQUEST_TIMEOUT => break 'sent (connection, response),
                     Err(error) if error.is_parse() => return Err(failed(error.to_string())),
@@ -155,7 +155,7 @@ impl Place {
         if !code.is_success() {
             return Err(CallError::Refused(refusal(code, &body)));
         }
-        server.webhook_pool.put(key, connection);
+        server.extensions.webhook_pool.put(key, connection);
         wire::read_review(&body, review).map_err(CallError::Malformed)
     }
 
@@ -170,7 +170,7 @@ impl Place {
         let stream = TlsConnector::from(tls).connect(name, stream).await.map_err(|error| failed(error.to_string()))?;
         let is_http2 = stream.get_ref().1.alpn_protocol() == Some(b"h2".as_slice());
         let budget = server.nodes().access().and_then(|access| access.tasks.budget());
-        server.webhook_pool.open(Box::new(lenient_eof(stream)), is_http2, budget).await.map_err(|error| failed(error.to_string()))
+        server.extensions.webhook_pool.open(Box::new(lenient_eof(stream)), is_http2, budget).await.map_err(|error| failed(error.to_string()))
     }
 }
 

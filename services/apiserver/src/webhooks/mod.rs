@@ -19,7 +19,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use wheelhouse_access::admission::Plugin;
-use wheelhouse_access::admission::server::Matched;
+use wheelhouse_access::admission::server::{Matched, Server};
 use wheelhouse_access::admission::webhooks::{Answered, Hook, Refusal, Seen, hooks};
 use wheelhouse_access::admission::{Notes, Request};
 use wheelhouse_meta::Status;
@@ -100,7 +100,7 @@ impl Reinvocation {
 /// Lets the mutating hooks change `object`, which is of the version that the registry works in, after this server's own plugins have. There is
 /// none for deletions, which hooks can only refuse.
 pub async fn mutate(admission: Admission<'_>, mut object: Option<&mut Value>) -> Answer<()> {
-    let hooks = Webhooks::of(admission.call.server.webhooks(), admission.call, true);
+    let hooks = Webhooks::of(&admission.call.server.extensions.webhooks, admission.call, true);
     let by_policy = admission.surroundings.is_mutated_by_policy();
     if hooks.is_empty() && !by_policy {
         return Ok(());
@@ -164,7 +164,7 @@ fn restore_managed_fields(new: &mut Value, old: &Value) -> Option<String> {
 
 /// Asks every validating hook; the first refusal in their order counts.
 pub async fn validate(admission: Admission<'_>, object: Option<&Value>) -> Answer<()> {
-    let hooks = Webhooks::of(admission.call.server.webhooks(), admission.call, false);
+    let hooks = Webhooks::of(&admission.call.server.extensions.webhooks, admission.call, false);
     let mut concerned = Vec::new();
     for hook in &hooks {
         concerned.extend(Box::pin(Asked::of(admission, hook, object)).await?);

@@ -89,7 +89,7 @@ pub async fn serve(
     };
     let revision = state.revision();
     drop(state);
-    let feed = server.feeds.open(server, resource, fields, revision);
+    let feed = server.watches.feeds.open(server, resource, fields, revision);
     let start = match resumed {
         Some(after) => feed.resume(server, after).await,
         None => feed.join(server, revision).await,

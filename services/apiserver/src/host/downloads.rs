@@ -2,17 +2,15 @@
 //!
 //! RBAC has no say, because a node token has no role for this path in an existing cluster.
 
-use std::sync::Arc;
-
 use async_trait::async_trait;
 use http::{Method, Response};
 use wheelhouse_access::User;
 use wheelhouse_meta::Status;
 
+use super::Hooks;
 use crate::body::Body;
 use crate::request::Answer;
 use crate::respond::{Reply, page_not_found};
-use crate::server::ApiServer;
 
 const PATH: &str = "/wheelhouse/agent";
 
@@ -23,20 +21,13 @@ pub trait Downloads: Send + Sync + 'static {
     async fn get(&self, user: &User, name: &str) -> Result<Response<Body>, Box<Status>>;
 }
 
-impl ApiServer {
-    /// Sets who serves the node agent, once.
-    pub fn set_downloads(&self, downloads: Arc<dyn Downloads>) {
-        self.downloads.get_or_init(|| downloads);
-    }
-}
-
 pub(crate) fn name_in(path: &str) -> Option<&str> {
     let rest = path.strip_prefix(PATH)?;
     if rest.is_empty() { Some(rest) } else { rest.strip_prefix('/') }
 }
 
-pub(crate) async fn serve(server: &ApiServer, method: &Method, user: &User, name: &str) -> Answer<Reply> {
-    let Some(downloads) = server.downloads.get() else { return Ok(page_not_found()) };
+pub(crate) async fn serve(host: &Hooks, method: &Method, user: &User, name: &str) -> Answer<Reply> {
+    let Some(downloads) = host.downloads.get() else { return Ok(page_not_found()) };
     if *method != Method::GET {
         return Err(Status::method_not_allowed().into());
     }
