@@ -27,6 +27,8 @@ use crate::volume_owners::Owners;
 const RETRY: Duration = Duration::from_secs(5);
 /// Deleted volumes that the Node lists. They take a sixth of the room for its annotations.
 const MAX_LISTED: usize = 1000;
+/// Why a deleted volume cannot return.
+const ERASED: &str = "its files were erased; delete the claim to start with an empty volume";
 const NODES: Resource = Resource { group: "", version: "v1", plural: "nodes" };
 
 pub struct NodeDisk {
@@ -65,7 +67,9 @@ impl NodeDisk {
         }
     }
 
-    async fn reconcile(&self, node: &ObjectMeta, steps: &[Step]) -> Result<(), ClientError> {
+    /// Executes the requests with one of `steps`, and replies. Public for the node groups' simulation.
+    #[doc(hidden)]
+    pub async fn reconcile(&self, node: &ObjectMeta, steps: &[Step]) -> Result<(), ClientError> {
         let mut metadata = if steps.contains(&Step::Create) { advertisement(node, &self.root) } else { Value::Null };
         let mut pending = node_disk::requests(node);
         let to_erase: Vec<&str> = if steps.contains(&Step::Delete) { trash::to_erase(node).collect() } else { Vec::new() };
@@ -79,7 +83,15 @@ impl NodeDisk {
         for (volume, request) in pending {
             let owners = Owners { directory: self.root.clone(), cluster: self.cluster.clone() };
             let (name, step) = (volume.to_owned(), request.step);
-            let mut result = self.blocking(move |trash| execute_if_own(&owners, trash, &name, step)).await;
+            // The reply takes the volume off the list, so from then on only its error says that it had files.
+            let had_files = trash::listed(node).any(|listed| listed == volume) || request.error.is_some_and(|error| error.ends_with(ERASED));
+            let work = move |trash: &Trash| {
+                if step == Step::Create && had_files {
+                    check_kept(&owners.directory, trash, &name)?;
+                }
+                execute_if_own(&owners, trash, &name, step)
+            };
+            let mut result = self.blocking(work).await;
             if step == Step::Delete && result.is_ok() && to_erase.contains(&volume) {
                 result = self.erase(volume).await.and(result);
             }
@@ -127,6 +139,13 @@ fn advertisement(node: &ObjectMeta, root: &Path) -> Value {
         metadata["labels"][ENABLED_LABEL] = "true".into();
     }
     metadata
+}
+
+/// Fails if a volume that the Node has listed as deleted was erased since, for example while the
+/// node was unreachable. An empty directory would pass for the old one.
+fn check_kept(root: &Path, trash: &Trash, volume: &str) -> io::Result<()> {
+    let is_kept = root.join(volume).try_exists()? || trash.list()?.iter().any(|kept| kept == volume);
+    if is_kept { Ok(()) } else { Err(io::Error::other(ERASED)) }
 }
 
 /// [`execute`], without touching another cluster's volume of the same name.
