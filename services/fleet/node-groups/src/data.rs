@@ -138,7 +138,22 @@ impl ClusterSeen {
                 volume.into_iter().for_each(|volume| add(&mut holdings, node, volume));
             }
         }
+        for (node, labels) in group_volumes::entries(conditions, HOLDS_VOLUMES).map(parse_entry) {
+            if nodes.iter().all(|seen| seen.name != node) {
+                add_vanished(&mut holdings, node, &labels);
+            }
+        }
         Self::of(nodes, pods, budgets, Some(holdings))
+    }
+}
+
+/// Counts the volumes of a missing Node that have vanished as deleted. The node may have moved them
+/// to its trash since the last reading, and only the Node listed that.
+fn add_vanished(holdings: &mut Holdings, node: &str, labels: &[&str]) {
+    for label in labels.iter().filter(|label| !label.starts_with(DELETED)) {
+        if holdings.get(node).is_none_or(|known| known.iter().all(|volume| volume.label != *label)) {
+            add(holdings, node, Volume::deleted(label.strip_prefix("new ").unwrap_or(label)));
+        }
     }
 }
 
@@ -188,7 +203,7 @@ mod tests {
         let conditions = [serde_json::from_value(condition).unwrap()];
         let volumes = [volume("labelled", json!({"local": {"path": "/a"}}), "disk", "fast")];
         let seen = |nodes| ClusterSeen::of(nodes, Vec::new(), Vec::new(), Some(holdings(&[], &volumes))).remembering(&conditions);
-        assert_eq!(seen(Vec::new()).claims("n"), ["shop/labelled", "deleted pvc-old"]);
+        assert_eq!(seen(Vec::new()).claims("n"), ["shop/labelled", "deleted pvc-old", "deleted shop/removed"]);
         assert_eq!(seen(vec![NodeSeen { name: "n".into(), ready: true, ..NodeSeen::default() }]).claims("n"), ["shop/labelled"]);
     }
 }
