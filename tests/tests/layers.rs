@@ -175,7 +175,7 @@ fn every_crate_selects_the_same_third_party_features() {
 const KINDS: &str = "../crates/kinds/src";
 
 /// The Rust files at or below `path`, without comment lines and unit tests.
-fn sources(path: &Path) -> Vec<(PathBuf, String)> {
+pub fn sources(path: &Path) -> Vec<(PathBuf, String)> {
     if path.is_dir() {
         return path.read_dir().expect("a folder").flat_map(|entry| sources(&entry.expect("an entry").path())).collect();
     }

@@ -6,6 +6,8 @@ mod alerts;
 mod envtest;
 #[path = "layers.rs"]
 mod layers;
+#[path = "offline/module_layers.rs"]
+mod module_layers;
 #[path = "offline/mounted.rs"]
 mod mounted;
 #[path = "offline/parsers/main.rs"]
