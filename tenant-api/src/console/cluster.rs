@@ -2,22 +2,13 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use maud::{Markup, html};
-use wheelhouse_kinds::fleet::Role;
 use wheelhouse_kinds::fleet::conditions::{DEGRADED, is_true, reason};
 
-use super::layout::{Account, Shell, state};
+use super::layout::state;
 use super::limits;
 use super::parts::{prose, time, titled};
 use super::stream::Fragment;
 use crate::clusters::{ClusterState, PublicCluster};
-
-/// A page of one cluster, which is shown with the cluster's head.
-pub fn shell<'a>(account: &'a Account, cluster: &'a PublicCluster, body: Markup) -> Shell<'a> {
-    let live = Some(format!("/live/clusters/{}", cluster.name));
-    let token = (account.grants.on_cluster(&cluster.name) >= Some(Role::Admin)).then_some(account.token.as_str());
-    let body = html! { div id="held" { (super::backups::clone::banner(token, cluster)) } (body) };
-    Shell { title: &cluster.name, account: Some(account), section: "/clusters", live, body }
-}
 
 pub fn details(cluster: &PublicCluster, is_admin: bool) -> Markup {
     html! {
@@ -176,7 +167,7 @@ mod tests {
     #[test]
     fn every_fragment_has_its_place_on_the_page() {
         let cluster = cluster(ClusterState::Ready);
-        let text = html! { (super::super::layout::cluster_head(&cluster, "")) (details(&cluster, true)) }.into_string();
+        let text = html! { (super::super::layout::cluster_head_for(None, &cluster, "")) (details(&cluster, true)) }.into_string();
         for (id, markup) in fragments(&cluster, true) {
             assert!(text.contains(&format!("id=\"{id}\"")) && text.contains(&markup.into_string()), "{id}");
         }

@@ -1,7 +1,6 @@
 //! Deleting a cluster, once its name has been typed.
 
-use axum::extract::{Path, State};
-use axum::http::StatusCode;
+use axum::extract::Path;
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
@@ -9,16 +8,14 @@ use wheelhouse_tenant_types::group_volumes::deletion_warning;
 use wheelhouse_tenant_types::{NodeGroup, consent};
 
 use super::backups::deleted::prospect;
-use super::cluster::shell;
-use super::form::{Submitted, token};
-use super::layout::{Account, cluster_head, page_with};
+use super::form::Submitted;
+use super::frame::ClusterPage;
 use super::parts::{Field, field, hidden, trouble};
 use super::session::Session;
-use crate::clusters::{self, PublicCluster, find, public};
+use crate::clusters::{self, PublicCluster, find};
 use crate::node_groups;
 use crate::pages::Page;
 use crate::problem::Problem;
-use crate::state::App;
 
 #[derive(Deserialize)]
 pub struct Delete {
@@ -34,7 +31,6 @@ fn view(token: &str, cluster: &PublicCluster, groups: &[NodeGroup], problem: Opt
     // A name is a DNS label: no character of it means anything in a pattern.
     let confirmation = Field { name: "confirmation", label: &label, required: true, pattern: Some(&cluster.name), ..Field::default() };
     html! {
-        (cluster_head(cluster, "/settings"))
         form.card.form.grave method="post" action={ "/clusters/" (cluster.name) "/delete" } {
             h2 { "Delete " (cluster.name) "?" }
             p { "This deletes all objects in the cluster, its keys and its kubeconfigs. " (prospect(cluster)) }
@@ -52,30 +48,28 @@ fn view(token: &str, cluster: &PublicCluster, groups: &[NodeGroup], problem: Opt
     }
 }
 
-async fn shown(app: &App, session: &Session, name: &str, problem: Option<&Problem>) -> Result<Response, Problem> {
-    let cluster = public(app, &find(&session.caller, name).await?);
+async fn shown(session: &Session, name: &str, problem: Option<&Problem>) -> Result<Response, Problem> {
+    let page = ClusterPage::find(session, name).await?;
     let groups = node_groups::all(&session.caller, name, &Page::whole()).await?.items;
     let groups: Vec<NodeGroup> = groups.iter().map(node_groups::public).collect();
-    let account = Account::of(session, token(app, session));
-    let status = problem.map_or(StatusCode::OK, |problem| problem.status);
-    Ok(page_with(status, &shell(&account, &cluster, view(&account.token, &cluster, &groups, problem)), []))
+    Ok(page.show("/settings", problem, view(&page.account.token, &page.cluster, &groups, problem)))
 }
 
-pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
-    shown(&app, &session, &name, None).await
+pub async fn page(session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
+    shown(&session, &name, None).await
 }
 
-pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Delete>) -> Result<Response, Problem> {
+pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Delete>) -> Result<Response, Problem> {
     let session = form.holder;
     // A stranger's name does not exist, confirmed or not.
     let cluster = find(&session.caller, &name).await?;
     if form.fields.confirmation.trim() != cluster.name() {
         let problem = Problem::invalid("confirmation", format!("must be the cluster's name, {}", cluster.name()));
-        return shown(&app, &session, &name, Some(&problem)).await;
+        return shown(&session, &name, Some(&problem)).await;
     }
     match clusters::remove_as_shown(&session.caller, &name, Some(&form.fields.shown)).await {
         Ok(()) => Ok(Redirect::to("/clusters?done=deleting").into_response()),
-        Err(problem) => shown(&app, &session, &name, Some(&problem)).await,
+        Err(problem) => shown(&session, &name, Some(&problem)).await,
     }
 }
 

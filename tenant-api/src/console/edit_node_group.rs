@@ -4,8 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use axum::extract::{Path, State};
-use axum::http::StatusCode;
+use axum::extract::Path;
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
@@ -13,19 +12,16 @@ use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::roll;
 use wheelhouse_tenant_types::{consent, scaling};
 
-use super::cluster::shell;
 use super::disruption;
-use super::form::{Submitted, token};
-use super::layout::{Account, cluster_head, page_with};
+use super::form::Submitted;
+use super::frame::ClusterPage;
 use super::node_groups::number;
 use super::parts::{Field, confirmed, field, hidden, trouble};
 use super::session::Session;
 use super::sign_in::Nothing;
-use crate::clusters::{find, public};
 use crate::node_groups::{self, Settings};
 use crate::pages::Page;
 use crate::problem::Problem;
-use crate::state::App;
 
 /// A field that is absent stays as it is.
 #[derive(Default, Deserialize)]
@@ -88,13 +84,12 @@ pub fn labels_field(value: &str, problem: Option<&Problem>) -> Markup {
     field(&Field { name: "labels", label: "Node labels", value, hint, ..Field::default() }, problem)
 }
 
-pub async fn page(State(app): State<App>, session: Session, Path((name, group)): Path<(String, String)>) -> Result<Response, Problem> {
+pub async fn page(session: Session, Path((name, group)): Path<(String, String)>) -> Result<Response, Problem> {
     let group = find_group(&session, &name, &group).await?;
-    shown(&app, &session, &name, StatusCode::OK, |token| form(token, &group, &Fields::default(), None)).await
+    shown(&session, &name, None, |token| form(token, &group, &Fields::default(), None)).await
 }
 
 pub async fn submit(
-    State(app): State<App>,
     Path((name, group)): Path<(String, String)>,
     Submitted { holder: session, fields, .. }: Submitted<Session, Fields>,
 ) -> Result<Response, Problem> {
@@ -102,11 +97,11 @@ pub async fn submit(
     let settings = fields.settings();
     let effects = settings.as_ref().map(|settings| disruption::of(&group, settings)).unwrap_or_default();
     if !effects.is_empty() && fields.confirmed != effects.join(" ") {
-        return shown(&app, &session, &name, StatusCode::OK, |token| confirmation(token, &group, &fields, &effects)).await;
+        return shown(&session, &name, None, |token| confirmation(token, &group, &fields, &effects)).await;
     }
     match async { node_groups::change_as_shown(&session.caller, &name, group.group_name(), &settings?, Some(&fields.shown)).await }.await {
         Ok(_) => Ok(Redirect::to(&format!("{}?done={}", nodes_page(&group), fields.done())).into_response()),
-        Err(problem) => shown(&app, &session, &name, problem.status, |token| form(token, &group, &fields, Some(&problem))).await,
+        Err(problem) => shown(&session, &name, Some(&problem), |token| form(token, &group, &fields, Some(&problem))).await,
     }
 }
 
@@ -116,11 +111,9 @@ async fn find_group(session: &Session, cluster: &str, name: &str) -> Result<Node
 }
 
 /// A page under the Nodes tab. `body` receives the token for its form.
-async fn shown(app: &App, session: &Session, cluster: &str, status: StatusCode, body: impl FnOnce(&str) -> Markup) -> Result<Response, Problem> {
-    let cluster = public(app, &find(&session.caller, cluster).await?);
-    let account = Account::of(session, token(app, session));
-    let body = html! { (cluster_head(&cluster, "/nodes")) (body(&account.token)) };
-    Ok(page_with(status, &shell(&account, &cluster, body), []))
+async fn shown(session: &Session, cluster: &str, problem: Option<&Problem>, body: impl FnOnce(&str) -> Markup) -> Result<Response, Problem> {
+    let page = ClusterPage::find(session, cluster).await?;
+    Ok(page.show("/nodes", problem, body(&page.account.token)))
 }
 
 fn nodes_page(group: &NodeGroup) -> String {

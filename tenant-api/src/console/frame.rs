@@ -5,7 +5,6 @@ use axum::response::Response;
 use maud::{Markup, html};
 use wheelhouse_kinds::fleet::{Cluster, Role};
 
-use super::cluster::shell;
 use super::form::token;
 use super::layout::{Account, Shell, cluster_head_for, page_with};
 use super::parts::unread_in;
@@ -59,7 +58,10 @@ impl<'a> ClusterPage<'a> {
 
     /// `body` below the cluster's head, with `tab` selected.
     pub fn shell(&self, tab: &str, body: Markup) -> Shell<'_> {
-        shell(&self.account, &self.cluster, html! { (cluster_head_for(self.role, &self.cluster, tab)) (body) })
+        let banner = super::backups::clone::banner(self.token_for(Role::Admin), &self.cluster);
+        let body = html! { div id="held" { (banner) } (cluster_head_for(self.role, &self.cluster, tab)) (body) };
+        let live = Some(format!("/live/clusters/{}", self.cluster.name));
+        Shell { title: &self.cluster.name, account: Some(&self.account), section: "/clusters", live, body }
     }
 
     /// The response has the status of the problem that `body` shows.

@@ -132,11 +132,6 @@ pub fn document(shell: &Shell<'_>) -> Markup {
     }
 }
 
-/// The head of a page that only admins and owners can open.
-pub fn cluster_head(cluster: &PublicCluster, tab: &str) -> Markup {
-    cluster_head_for(Some(Role::Admin), cluster, tab)
-}
-
 /// The head of a cluster's page: where one is, the cluster's state, and its other pages. `tab` is one of [`tabs`].
 pub fn cluster_head_for(role: Option<Role>, cluster: &PublicCluster, tab: &str) -> Markup {
     let base = format!("/clusters/{}", cluster.name);

@@ -2,23 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use axum::extract::{Path, Query, State};
-use axum::http::StatusCode;
+use axum::extract::{Path, Query};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
-use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_kinds::fleet::cluster::settings::{Setting, Shape};
 use wheelhouse_tenant_types::SettingValues;
 
-use super::cluster::shell;
 use super::cluster_list::Done;
-use super::form::{Submitted, token};
-use super::layout::{Account, cluster_head, page_with};
+use super::form::Submitted;
+use super::frame::ClusterPage;
 use super::parts::{Field, choice, done, error_of, field, hidden, trouble};
 use super::session::Session;
-use crate::clusters::{cluster_settings, find, public};
+use crate::clusters::cluster_settings;
 use crate::problem::Problem;
-use crate::state::App;
 
 /// What the user has typed, by the setting's name.
 pub(super) type Typed = BTreeMap<String, String>;
@@ -66,21 +62,17 @@ pub(super) fn given(typed: &Typed) -> Result<SettingValues, Problem> {
     changes(&typed.clone().into_iter().filter(|(_, text)| !text.trim().is_empty()).collect())
 }
 
-fn shown(app: &App, session: &Session, cluster: &Cluster, typed: &Typed, code: Option<&str>, problem: Option<&Problem>) -> Response {
-    let settings = cluster.settings();
-    let cluster = public(app, cluster);
-    let account = Account::of(session, token(app, session));
-    let role = session.caller.role_on(&cluster.name);
-    let allowed: Vec<&Setting> = Setting::all_public().filter(|setting| setting.role <= role).collect();
+fn shown(page: &ClusterPage<'_>, typed: &Typed, code: Option<&str>, problem: Option<&Problem>) -> Response {
+    let settings = page.stored.settings();
+    let allowed: Vec<&Setting> = Setting::all_public().filter(|setting| setting.role <= page.role).collect();
     let names: Vec<&str> = allowed.iter().map(|setting| setting.name).collect();
     let value = |setting: &Setting| typed.get(setting.name).cloned().unwrap_or_else(|| Setting::text(&settings.get(setting)));
     let body = html! {
-        (cluster_head(&cluster, "/settings"))
         (done(code))
         (trouble(problem, &names))
-        @for setting in allowed { (card(&account.token, &cluster.name, setting, &value(setting), problem)) }
+        @for setting in allowed { (card(&page.account.token, &page.cluster.name, setting, &value(setting), problem)) }
     };
-    page_with(problem.map_or(StatusCode::OK, |problem| problem.status), &shell(&account, &cluster, body), [])
+    page.show("/settings", problem, body)
 }
 
 fn changes(typed: &Typed) -> Result<SettingValues, Problem> {
@@ -91,16 +83,15 @@ fn changes(typed: &Typed) -> Result<SettingValues, Problem> {
     parsed.map(|(name, value)| value.map(|value| (name, value)).map_err(|rule| Problem::invalid(name, rule))).collect()
 }
 
-pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>, Query(after): Query<Done>) -> Result<Response, Problem> {
-    let cluster = find(&session.caller, &name).await?;
-    Ok(shown(&app, &session, &cluster, &Typed::new(), after.done.as_deref(), None))
+pub async fn page(session: Session, Path(name): Path<String>, Query(after): Query<Done>) -> Result<Response, Problem> {
+    Ok(shown(&ClusterPage::find(&session, &name).await?, &Typed::new(), after.done.as_deref(), None))
 }
 
-pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Typed>) -> Result<Response, Problem> {
-    let cluster = find(&form.holder.caller, &name).await?;
-    let saved = async { cluster_settings::change(&app, &form.holder.caller, &name, changes(&form.fields)?).await };
+pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Typed>) -> Result<Response, Problem> {
+    let page = ClusterPage::find(&form.holder, &name).await?;
+    let saved = async { cluster_settings::change(&form.holder.app, &form.holder.caller, &name, changes(&form.fields)?).await };
     Ok(match saved.await {
-        Ok(_) => Redirect::to(&format!("/clusters/{}/named-settings?done=access-changed", cluster.name())).into_response(),
-        Err(problem) => shown(&app, &form.holder, &cluster, &form.fields, None, Some(&problem)),
+        Ok(_) => Redirect::to(&format!("/clusters/{}/named-settings?done=access-changed", page.cluster.name)).into_response(),
+        Err(problem) => shown(&page, &form.fields, None, Some(&problem)),
     })
 }

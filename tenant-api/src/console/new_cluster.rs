@@ -1,7 +1,5 @@
 //! Asking for a cluster.
 
-use axum::extract::State;
-use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
@@ -9,14 +7,12 @@ use serde_json::{Value, json};
 use wheelhouse_kinds::fleet::cluster::{DEFAULT_DNS, DEFAULT_POD_CIDR, DEFAULT_REPLICAS, DEFAULT_SERVICE_CIDR, DEFAULT_VERSION};
 use wheelhouse_tenant_types::{Version, VersionState};
 
-use super::form::{Submitted, token};
-use super::layout::{Account, Shell, page_with};
+use super::form::Submitted;
 use super::named_settings::{self, Typed};
 use super::parts::{Field, choice, error_of, field, hidden, replicas, trouble};
 use super::session::Session;
 use crate::clusters::backups::deleted::addresses_of_namesake;
 use crate::problem::Problem;
-use crate::state::App;
 use crate::{clusters, versions};
 
 #[derive(Default, Deserialize)]
@@ -99,18 +95,17 @@ impl NewCluster {
     }
 }
 
-async fn shown(status: StatusCode, app: &App, session: &Session, fields: &NewCluster, problem: Option<&Problem>) -> Result<Response, Problem> {
-    let offered = versions::described(app).await?;
-    let account = Account::of(session, token(app, session));
-    let body = view(&account.token, &offered, fields, problem);
-    Ok(page_with(status, &Shell { title: "Create a cluster", account: Some(&account), section: "/clusters", live: None, body }, []))
+async fn shown(session: &Session, fields: &NewCluster, problem: Option<&Problem>) -> Result<Response, Problem> {
+    let offered = versions::described(&session.app).await?;
+    let account = session.account();
+    Ok(account.page("Create a cluster", "/clusters", problem, view(&account.token, &offered, fields, problem)))
 }
 
-pub async fn page(State(app): State<App>, session: Session) -> Result<Response, Problem> {
-    shown(StatusCode::OK, &app, &session, &NewCluster::default(), None).await
+pub async fn page(session: Session) -> Result<Response, Problem> {
+    shown(&session, &NewCluster::default(), None).await
 }
 
-pub async fn submit(State(app): State<App>, form: Submitted<Session, NewCluster>) -> Result<Response, Problem> {
+pub async fn submit(form: Submitted<Session, NewCluster>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, once } = form;
     let mut list: Vec<String> = fields.addresses.replace(',', " ").split_whitespace().map(str::to_owned).collect();
     if list.is_empty() {
@@ -118,11 +113,11 @@ pub async fn submit(State(app): State<App>, form: Submitted<Session, NewCluster>
     }
     let made = async {
         let extras = clusters::Extras { settings: named_settings::given(&fields.settings)?, allowed_addresses: Some(list), public_issuer: None };
-        clusters::make_empty(&app, &session.caller, fields.request(), extras, &once.idempotency()).await
+        clusters::make_empty(&session.app, &session.caller, fields.request(), extras, &once.idempotency()).await
     };
     match made.await {
         Ok(cluster) => Ok(Redirect::to(&format!("/clusters/{}", cluster.name())).into_response()),
-        Err(problem) => shown(problem.status, &app, &session, &fields, Some(&problem)).await,
+        Err(problem) => shown(&session, &fields, Some(&problem)).await,
     }
 }
 

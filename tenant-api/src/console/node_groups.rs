@@ -1,7 +1,6 @@
 //! Node groups of a cluster, on the page of its nodes: machines that the service makes. Make and delete; `edit_node_group` changes them.
 
-use axum::extract::{Path, Query, State};
-use axum::http::StatusCode;
+use axum::extract::{Path, Query};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
@@ -11,19 +10,17 @@ use wheelhouse_tenant_types::group_volumes::{self, MACHINES_RETAINED};
 use wheelhouse_tenant_types::offer::Offer;
 use wheelhouse_tenant_types::{consent, scaling, url};
 
-use super::cluster::shell;
 use super::edit_node_group::{format_labels, labels_field, parse_labels};
-use super::form::{Submitted, token};
-use super::layout::{Account, cluster_head, page_with};
-use super::parts::{Field, choice, confirmed, empty, field, hidden, trouble, unread};
+use super::form::Submitted;
+use super::frame::ClusterPage;
+use super::parts::{ACTIONS, Field, choice, confirmed, data_table, empty, field, hidden, trouble, unread};
 use super::session::Session;
 use super::sign_in::Nothing;
 use super::stream::Fragment;
-use crate::clusters::{PublicCluster, find, public};
+use crate::clusters::PublicCluster;
 use crate::node_groups::{self, Create, Settings, blocked_by};
 use crate::pages::Items;
 use crate::problem::Problem;
-use crate::state::App;
 
 #[derive(Default, Deserialize)]
 pub struct NewGroup {
@@ -104,17 +101,8 @@ fn table(groups: &[&NodeGroup], base: &str, token: Option<&str>) -> Markup {
     if groups.is_empty() {
         return empty("No node groups", html! { p { "A node group is a set of identical machines that the service creates and replaces for you." } });
     }
-    html! {
-        div.scroll tabindex="0" role="group" aria-label="Table of node groups" {
-            table {
-                thead { tr {
-                    th scope="col" { "Name" } th scope="col" { "State" } th scope="col" { "Provider" } th scope="col" { "Ready" }
-                    th scope="col" { "Size" } th scope="col" { span.unseen { "Actions" } }
-                } }
-                tbody { @for group in groups { (row(group, base, token)) } }
-            }
-        }
-    }
+    let rows = html! { @for group in groups { (row(group, base, token)) } };
+    data_table("Table of node groups", &["Name", "State", "Provider", "Ready", "Size", ACTIONS], rows)
 }
 
 /// Why a group is not progressing, without the details that only an operator can act on.
@@ -205,7 +193,7 @@ fn view(token: &str, cluster: &PublicCluster, providers: &[Offer], fields: &NewG
             p { "This service is not running a node group provider. Ask the operator to start one, or join your own machines." }
             p { a.button href={ "/clusters/" (cluster.name) "/node-tokens" } { "Join a machine" } }
         };
-        return html! { (cluster_head(cluster, "/nodes")) (trouble(problem, &[])) (empty("Node groups are not available", next)) };
+        return html! { (trouble(problem, &[])) (empty("Node groups are not available", next)) };
     }
     let name = Field {
         name: "name",
@@ -233,7 +221,6 @@ fn view(token: &str, cluster: &PublicCluster, providers: &[Offer], fields: &NewG
         ..Field::default()
     };
     html! {
-        (cluster_head(cluster, "/nodes"))
         // The stylesheet hides the type and the disk for `local`, and a browser would still require them.
         form.card.form novalidate[providers.len() > 1] method="post" action={ "/clusters/" (cluster.name) "/new-node-group" } {
             h2 { "Create a node group" }
@@ -262,28 +249,26 @@ fn view(token: &str, cluster: &PublicCluster, providers: &[Offer], fields: &NewG
     }
 }
 
-async fn shown(app: &App, session: &Session, name: &str, fields: &NewGroup, problem: Option<&Problem>) -> Result<Response, Problem> {
-    let cluster = public(app, &find(&session.caller, name).await?);
-    let account = Account::of(session, token(app, session));
-    let providers = crate::nodes::providers::running(app, &session.caller).await;
-    let status = problem.map_or(StatusCode::OK, |problem| problem.status);
-    Ok(page_with(status, &shell(&account, &cluster, view(&account.token, &cluster, &providers, fields, problem)), []))
+async fn shown(session: &Session, name: &str, fields: &NewGroup, problem: Option<&Problem>) -> Result<Response, Problem> {
+    let page = ClusterPage::find(session, name).await?;
+    let providers = crate::nodes::providers::running(&session.app, &session.caller).await;
+    Ok(page.show("/nodes", problem, view(&page.account.token, &page.cluster, &providers, fields, problem)))
 }
 
-pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
-    shown(&app, &session, &name, &NewGroup::default(), None).await
+pub async fn page(session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
+    shown(&session, &name, &NewGroup::default(), None).await
 }
 
-pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, NewGroup>) -> Result<Response, Problem> {
+pub async fn submit(Path(name): Path<String>, form: Submitted<Session, NewGroup>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, once } = form;
     let made = async {
         let request = fields.request()?;
-        node_groups::check_offer(&app, &session.caller, fields.provider.trim(), &request.settings).await?;
+        node_groups::check_offer(&session.app, &session.caller, fields.provider.trim(), &request.settings).await?;
         node_groups::make(&session.caller, &name, request, &once.idempotency()).await
     };
     match made.await {
         Ok(_) => Ok(Redirect::to(&format!("/clusters/{name}/nodes?done=group-made")).into_response()),
-        Err(problem) => shown(&app, &session, &name, &fields, Some(&problem)).await,
+        Err(problem) => shown(&session, &name, &fields, Some(&problem)).await,
     }
 }
 
