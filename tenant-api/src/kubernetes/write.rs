@@ -19,7 +19,7 @@ use wheelhouse_tenant_types::consent::{self, Request};
 use super::status::Failure;
 use super::view::{Kind, public, select};
 use super::{Call, addresses, rules};
-use crate::clusters::{cluster_settings, deletion_protection, upgrades};
+use crate::clusters::{WRITE_ATTEMPTS, cluster_settings, deletion_protection, upgrades};
 use crate::limits::MAX_BODY_BYTES;
 use crate::problem::Problem;
 use crate::{node_groups, record, versions};
@@ -31,8 +31,6 @@ const JSON_PATCH: &str = "application/json-patch+json";
 
 const PARAMETERS: [&str; 4] = ["dryRun", "fieldManager", "fieldValidation", "force"];
 
-/// Controllers update a new object's status several times in its first second.
-const ATTEMPTS: usize = 8;
 /// A group with `max: 0` uses no quota, so the number of groups needs its own limit.
 const MAX_NODE_GROUPS: u64 = 200;
 /// No object has this resourceVersion. An apply with it can create an object, but conflicts with one that was created in the meantime.
@@ -66,7 +64,7 @@ pub(super) async fn patch(call: Call, body: Bytes) -> Reply {
             _ => Err(Failure::new(415, format!("unsupported patch type; use {MERGE_PATCH}, {JSON_PATCH} or {APPLY}"))),
         };
         match result {
-            Err(failure) if failure.is_stale() && attempt < ATTEMPTS => attempt += 1,
+            Err(failure) if failure.is_stale() && attempt < WRITE_ATTEMPTS => attempt += 1,
             result => return reply(&call, result?),
         }
     }
@@ -90,7 +88,7 @@ pub(super) async fn delete(call: Call, body: Bytes) -> Reply {
     let mut attempt = 1;
     loop {
         match delete_unprotected(&call, options.clone()).await {
-            Err(failure) if failure.is_stale() && attempt < ATTEMPTS && options["preconditions"]["resourceVersion"].is_null() => attempt += 1,
+            Err(failure) if failure.is_stale() && attempt < WRITE_ATTEMPTS && options["preconditions"]["resourceVersion"].is_null() => attempt += 1,
             result => return reply(&call, result?),
         }
     }
