@@ -117,6 +117,17 @@ where
     }
 }
 
+/// Deletes something. What is already gone counts as deleted.
+pub async fn remove<F>(cx: &Context, patience: Patience, summary: &str, call: impl Fn() -> F) -> Result<(), Vec<Diagnostic>>
+where
+    F: Future<Output = Result<(), ApiError>>,
+{
+    match patiently(cx, patience, call).await {
+        Err(error) if error.code() != 404 => Err(explain(cx, summary, error)),
+        _ => Ok(()),
+    }
+}
+
 /// The cluster of a node group or token. `None` if it is deleted, or if another cluster has its name. An older state has no `id`.
 pub async fn parent(cx: &Context, name: &str, id: Option<&str>) -> Result<Option<Cluster>, CallError> {
     let cluster = find(cx, || cx.api.cluster(name)).await?;

@@ -12,7 +12,7 @@ use wheelhouse_tenant_client::types::{self, ApiKeyRequest, RoleKeyRequest};
 use super::member;
 use crate::framework::validate::invalid;
 use crate::framework::{Attribute, Change, Check, Context, Diagnostic, Failure, Path, Resource, Schema, Value};
-use crate::service::{LONG, SHORT, explain, list, patiently};
+use crate::service::{LONG, SHORT, explain, list, patiently, remove};
 
 /// Of an API key, as the fleet's own kind has it.
 const MAX_DESCRIPTION: usize = 256;
@@ -115,10 +115,7 @@ impl Resource for ApiKeyResource {
 
     async fn delete(cx: &Context, state: ApiKey) -> Result<(), Failure<ApiKey>> {
         let id = state.id.unwrap_or_default();
-        match patiently(cx, SHORT, || cx.api.revoke_api_key(&id)).await {
-            Err(error) if error.code() != 404 => Err(explain(cx, "Failed to revoke the API key", error).into()),
-            _ => Ok(()),
-        }
+        Ok(remove(cx, SHORT, "Failed to revoke the API key", || cx.api.revoke_api_key(&id)).await?)
     }
 
     async fn list(cx: &Context, _: &Value) -> Result<Vec<ApiKey>, Vec<Diagnostic>> {

@@ -11,7 +11,7 @@ use crate::framework::check::Rule;
 use crate::framework::validate::invalid;
 use crate::framework::{Attribute, Check, Context, Diagnostic, Failure, Kind, Path, Resource, Schema, Value};
 use crate::resources::cluster::CLUSTER_NAME;
-use crate::service::{self, LONG, explain, find, list, patiently};
+use crate::service::{self, LONG, explain, find, list, patiently, remove};
 
 pub struct AuditPolicyResource;
 
@@ -82,10 +82,7 @@ impl Resource for AuditPolicyResource {
 
     async fn delete(cx: &Context, state: AuditPolicy) -> Result<(), Failure<AuditPolicy>> {
         let Some(name) = state.cluster_name(cx).await? else { return Ok(()) };
-        match patiently(cx, LONG, || cx.api.reset_audit_policy(&name)).await {
-            Err(error) if error.code() != 404 => Err(explain(cx, "Failed to reset the audit policy", error).into()),
-            _ => Ok(()),
-        }
+        Ok(remove(cx, LONG, "Failed to reset the audit policy", || cx.api.reset_audit_policy(&name)).await?)
     }
 
     /// Leaves out the clusters that have the defaults.

@@ -237,10 +237,7 @@ pub async fn delete(cx: &Context, state: Cluster) -> Result<(), Failure<Cluster>
     kept_addresses::remember(there);
     // Terraform has destroyed the groups that it knows to belong to this cluster.
     let groups = service::list(cx, "node groups", || cx.api.node_groups(&state.name)).await.unwrap_or_default();
-    match patiently(cx, clock.patience(), || cx.api.delete_cluster(&state.name)).await {
-        Err(error) if error.code() != 404 => return Err(failed(error).into()),
-        _ => {}
-    }
+    service::remove(cx, clock.patience(), &summary, || cx.api.delete_cluster(&state.name)).await?;
     for group in groups.iter().filter(|group| group.state != types::NodeGroupState::Deleting) {
         let detail = "If another state or provider block manages it, its next apply creates it again.";
         cx.warn(Diagnostic::warning(format!("Node group {} was deleted with cluster {}", group.name, state.name), detail));

@@ -9,7 +9,7 @@ use wheelhouse_tenant_client::types::{Destination, DestinationRequest};
 
 use super::identity_provider::state::{from_api, to_api};
 use crate::framework::{Attribute, Check, Context, Diagnostic, Failure, Kind, Path, Resource, Schema, Value};
-use crate::service::{self, LONG, explain, list, patiently};
+use crate::service::{self, LONG, explain, list, patiently, remove};
 
 pub struct DestinationResource;
 
@@ -108,10 +108,7 @@ impl Resource for DestinationResource {
 
     async fn delete(cx: &Context, known: Json) -> Result<(), Failure<Json>> {
         let name = name_of(&known);
-        match patiently(cx, LONG, || cx.api.delete_destination(name)).await {
-            Err(error) if error.code() != 404 => Err(explain(cx, &format!("Failed to delete destination {name}"), error).into()),
-            _ => Ok(()),
-        }
+        Ok(remove(cx, LONG, &format!("Failed to delete destination {name}"), || cx.api.delete_destination(name)).await?)
     }
 
     async fn list(cx: &Context, _: &Value) -> Result<Vec<Json>, Vec<Diagnostic>> {

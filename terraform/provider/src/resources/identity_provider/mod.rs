@@ -11,7 +11,7 @@ use wheelhouse_tenant_client::types::{IdentityProvider, IdentityProviderRequest,
 
 use crate::framework::validate::invalid;
 use crate::framework::{Change, Context, Diagnostic, Failure, Path, Resource, Schema, Value};
-use crate::service::{self, LONG, explain, list, patiently};
+use crate::service::{self, LONG, explain, list, patiently, remove};
 
 pub struct IdentityProviderResource;
 
@@ -112,10 +112,7 @@ impl Resource for IdentityProviderResource {
 
     async fn delete(cx: &Context, known: Json) -> Result<(), Failure<Json>> {
         let name = name_of(&known);
-        match patiently(cx, LONG, || cx.api.delete_identity_provider(name)).await {
-            Err(error) if error.code() != 404 => Err(explain(cx, &format!("Failed to delete identity provider {name}"), error).into()),
-            _ => Ok(()),
-        }
+        Ok(remove(cx, LONG, &format!("Failed to delete identity provider {name}"), || cx.api.delete_identity_provider(name)).await?)
     }
 
     async fn list(cx: &Context, _: &Value) -> Result<Vec<Json>, Vec<Diagnostic>> {

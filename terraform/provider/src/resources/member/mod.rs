@@ -12,7 +12,7 @@ use wheelhouse_tenant_client::types::{self, MemberRequest, Role, parse};
 use crate::framework::check::Rule;
 use crate::framework::validate::invalid;
 use crate::framework::{Attribute, Change, Check, Context, Diagnostic, Failure, Kind, Path, Resource, Schema, Value};
-use crate::service::{LONG, explain, list, patiently};
+use crate::service::{LONG, explain, list, patiently, remove};
 
 const NAME: Check = Check::Rule(Rule { name: "member name", problem: |text| parse::member_name(text).err() });
 
@@ -136,13 +136,9 @@ impl Resource for MemberResource {
 
     async fn delete(cx: &Context, state: Member) -> Result<(), Failure<Member>> {
         let id = state.id.unwrap_or_default();
-        match patiently(cx, LONG, || cx.api.remove_member(&id)).await {
-            Err(error) if error.code() != 404 => Err(explain(cx, "Failed to remove the member", error).into()),
-            _ => {
-                name_credentials(cx, state.user).await;
-                Ok(())
-            }
-        }
+        remove(cx, LONG, "Failed to remove the member", || cx.api.remove_member(&id)).await?;
+        name_credentials(cx, state.user).await;
+        Ok(())
     }
 
     async fn list(cx: &Context, _: &Value) -> Result<Vec<Member>, Vec<Diagnostic>> {

@@ -13,7 +13,7 @@ use wheelhouse_tenant_client::types::Cluster;
 use crate::framework::{Attribute, Change, Check, Context, Diagnostic, Failure, Path, Resource, Schema, Value};
 use crate::replacements;
 use crate::resources::cluster::CLUSTER_NAME;
-use crate::service::{CallError, LONG, SHORT, explain, list, parent, patiently, running};
+use crate::service::{CallError, LONG, SHORT, explain, list, parent, patiently, remove, running};
 
 pub use state::NodeToken;
 
@@ -92,7 +92,8 @@ impl Resource for NodeTokenResource {
     }
 
     async fn delete(cx: &Context, state: NodeToken) -> Result<(), Failure<NodeToken>> {
-        let failed = |error| explain(cx, "Failed to revoke the node token", error);
+        let summary = "Failed to revoke the node token";
+        let failed = |error| explain(cx, summary, error);
         let id = state.id.unwrap_or_default();
         let Some(cluster) = parent(cx, &state.cluster, state.cluster_id.as_deref()).await.map_err(failed)? else { return Ok(()) };
         // An error would keep `terraform destroy` from reaching the cluster.
@@ -102,10 +103,7 @@ impl Resource for NodeTokenResource {
             cx.warn(Diagnostic::warning(format!("Node token {id} was not revoked"), detail));
             return Ok(());
         }
-        match patiently(cx, SHORT, || cx.api.revoke_node_token(&state.cluster, &id)).await {
-            Err(error) if error.code() != 404 => Err(failed(error).into()),
-            _ => Ok(()),
-        }
+        Ok(remove(cx, SHORT, summary, || cx.api.revoke_node_token(&state.cluster, &id)).await?)
     }
 
     async fn list(cx: &Context, parents: &Value) -> Result<Vec<NodeToken>, Vec<Diagnostic>> {
