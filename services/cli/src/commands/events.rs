@@ -59,21 +59,12 @@ pub async fn list(api: &Api, output: Output, cluster: &str, namespace: &str, onl
 
 async fn read(kubeconfig: &str, namespace: &str) -> Result<Vec<Value>, String> {
     let client = kubeconfig::client(kubeconfig).map_err(|error| error.to_string())?.patient(PATIENCE);
-    let mut options = ListOptions { limit: PAGE_SIZE, ..ListOptions::default() };
-    let mut events = Vec::new();
+    let options = ListOptions { limit: PAGE_SIZE, ..ListOptions::default() };
     let started = Instant::now();
     loop {
-        let page: Value = match client.api("", "v1", "events", namespace).list(&options).await {
-            Err(error) if error.code() == 401 && started.elapsed() < REPLICATION_LAG => {
-                tokio::time::sleep(RETRY_DELAY).await;
-                continue;
-            }
-            page => page.map_err(|error| error.to_string())?,
-        };
-        events.extend(page["items"].as_array().into_iter().flatten().cloned());
-        match page["metadata"]["continue"].as_str() {
-            None | Some("") => return Ok(events),
-            Some(token) => token.clone_into(&mut options.continue_token),
+        match client.api("", "v1", "events", namespace).items::<Value>(&options).await {
+            Err(error) if error.code() == 401 && started.elapsed() < REPLICATION_LAG => tokio::time::sleep(RETRY_DELAY).await,
+            events => return events.map_err(|error| error.to_string()),
         }
     }
 }
