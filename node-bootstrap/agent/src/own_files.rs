@@ -67,7 +67,8 @@ fn is_known(directory: &Path, name: &str) -> bool {
     NAMES.iter().any(|known| *known == name || Path::new(known).with_extension("next") == Path::new(name))
 }
 
-fn names(directory: &Path) -> io::Result<BTreeSet<String>> {
+/// A missing directory has no entries.
+pub fn names(directory: &Path) -> io::Result<BTreeSet<String>> {
     match fs::read_dir(directory) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(BTreeSet::new()),
         listed => listed?.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned())).collect(),

@@ -171,14 +171,8 @@ fn move_entry(from: &Path, to: &Path) -> io::Result<()> {
     fs::rename(from, to).or_else(|_| fs::copy(from, to).and_then(|_| fs::remove_file(from)))
 }
 
-/// A missing directory has no entries.
 fn names(directory: &Path) -> Result<BTreeSet<String>, KubeletDirError> {
-    match fs::read_dir(directory) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(BTreeSet::new()),
-        listed => {
-            listed.and_then(|entries| entries.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned())).collect()).map_err(access(directory))
-        }
-    }
+    crate::own_files::names(directory).map_err(access(directory))
 }
 
 fn is_empty_directory(path: &Path) -> bool {

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use aws_lc_rs::digest::{SHA256, digest};
 use k8s_openapi::api::core::v1::{self as core, CSIVolumeSource, PersistentVolume, Pod, SecretReference};
 use k8s_openapi::api::storage::v1::CSIDriverSpec;
 
@@ -151,7 +150,7 @@ impl Volume {
 
 /// Of the concatenated parts, in hexadecimal.
 pub(super) fn sha256(parts: &[&str]) -> String {
-    digest(&SHA256, parts.concat().as_bytes()).as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
+    wheelhouse_pki::sha256_hex(parts.concat().as_bytes())
 }
 
 #[cfg(test)]
