@@ -5,15 +5,14 @@ use std::time::Duration;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
+use wheelhouse_access::authn::credential::SECRET_PREFIX;
 use wheelhouse_access::token::Issuer;
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::core::secret::bootstrap_token;
 use wheelhouse_kinds::time::api_time;
+use wheelhouse_meta::object::Object;
 use wheelhouse_meta::time::parse;
 use wheelhouse_pki::{SIGNING_CAS_ANNOTATION, TRUSTED_CAS_ANNOTATION};
-
-pub(super) const KUBECONFIG_TYPE: &str = "wheelhouse.dev/credential";
-const KUBECONFIG_PREFIX: &str = "wheelhouse-credential-";
 
 /// A kubelet renews a token after four fifths of its life, and after a day at the latest.
 const TOKEN_RENEWED_AFTER: Duration = Duration::from_secs(24 * 3600);
@@ -26,17 +25,17 @@ const DESCRIPTION_CHARS: usize = 60;
 /// A node that does not trust the CA with the hash `ca`.
 pub(super) fn distrusting_node(node: &Value, ca: &str) -> Option<String> {
     let trusted = text(&node["metadata"]["annotations"][TRUSTED_CAS_ANNOTATION]);
-    (!trusted.split(',').any(|hash| hash == ca)).then(|| format!("node {}, which does not trust the new CA", name(node)))
+    (!trusted.split(',').any(|hash| hash == ca)).then(|| format!("node {}, which does not trust the new CA", node.name()))
 }
 
 /// A node with a certificate of another CA than `ca`.
 pub(super) fn node(node: &Value, ca: &str) -> Option<String> {
-    (node["metadata"]["annotations"][SIGNING_CAS_ANNOTATION] != ca).then(|| format!("node {}, which has not renewed its certificates", name(node)))
+    (node["metadata"]["annotations"][SIGNING_CAS_ANNOTATION] != ca).then(|| format!("node {}, which has not renewed its certificates", node.name()))
 }
 
 /// A kubeconfig of the CA with the hash `old`, which is valid from `old_since`. Kubeconfigs name their CA only from a cluster's first rotation on.
 pub(super) fn kubeconfig(secret: &Value, old: &str, old_since: Timestamp, now: Timestamp) -> Option<String> {
-    let id = name(secret).strip_prefix(KUBECONFIG_PREFIX)?;
+    let id = secret.name().strip_prefix(SECRET_PREFIX)?;
     let ca = field(secret, "ca");
     let depends = if ca.is_empty() { !predates(secret, old_since) } else { ca == old };
     depends.then(|| credential("kubeconfig", id, secret, "expires", now))?
@@ -44,7 +43,7 @@ pub(super) fn kubeconfig(secret: &Value, old: &str, old_since: Timestamp, now: T
 
 /// A token whose join command has the old CA's hash.
 pub(super) fn node_token(secret: &Value, active_since: Timestamp, now: Timestamp) -> Option<String> {
-    let id = name(secret).strip_prefix(bootstrap_token::NAME_PREFIX)?;
+    let id = secret.name().strip_prefix(bootstrap_token::NAME_PREFIX)?;
     predates(secret, active_since).then(|| credential("node token", id, secret, "expiration", now))?
 }
 
@@ -52,7 +51,7 @@ pub(super) fn node_token(secret: &Value, active_since: Timestamp, now: Timestamp
 pub(super) fn pod_with_ca(pod: &Value, active_since: Timestamp) -> Option<String> {
     let is_root_ca = |source: &Value| source["configMap"]["name"] == "kube-root-ca.crt";
     let mounts_ca = items(&pod["spec"]["volumes"]).chain(projections(pod)).any(is_root_ca);
-    (mounts_ca && was_running(pod, active_since)).then(|| format!("pod {}: started with the old CA; recreate it", pod_name(pod)))
+    (mounts_ca && was_running(pod, active_since)).then(|| format!("pod {}: started with the old CA; recreate it", full_name(pod)))
 }
 
 /// A pod whose kubelet may not have replaced its token yet.
@@ -60,13 +59,12 @@ pub(super) fn pod_with_token(pod: &Value, active_since: Timestamp, now: Timestam
     let seconds = projections(pod).filter_map(|source| source["serviceAccountToken"]["expirationSeconds"].as_u64()).max()?;
     let renewed = active_since.plus(Duration::from_secs(seconds / 5 * 4).min(TOKEN_RENEWED_AFTER) + TOKEN_RELOAD);
     let depends = now < renewed && was_running(pod, active_since);
-    depends.then(|| format!("pod {}: its token is renewed by {}", pod_name(pod), api_time(renewed).0))
+    depends.then(|| format!("pod {}: its token is renewed by {}", full_name(pod), api_time(renewed).0))
 }
 
 /// A Secret whose token `old` has signed. Its copies outside the cluster are never renewed.
 pub(super) fn token_secret(secret: &Value, old: &Issuer) -> Option<String> {
-    let namespace = text(&secret["metadata"]["namespace"]);
-    old.verify(&field(secret, "token")).is_ok().then(|| format!("token Secret {namespace}/{}: signed with the old key; replace it", name(secret)))
+    old.verify(&field(secret, "token")).is_ok().then(|| format!("token Secret {}: signed with the old key; replace it", full_name(secret)))
 }
 
 /// `None` once the credential has expired.
@@ -103,12 +101,8 @@ fn field(secret: &Value, key: &str) -> String {
     String::from_utf8_lossy(&STANDARD.decode(text(&secret["data"][key])).unwrap_or_default()).into_owned()
 }
 
-fn pod_name(pod: &Value) -> String {
-    format!("{}/{}", text(&pod["metadata"]["namespace"]), name(pod))
-}
-
-fn name(object: &Value) -> &str {
-    text(&object["metadata"]["name"])
+fn full_name(object: &Value) -> String {
+    format!("{}/{}", object.namespace(), object.name())
 }
 
 fn text(value: &Value) -> &str {

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use serde_json::Value;
+use wheelhouse_access::authn::credential;
 use wheelhouse_access::token::{Issuer, SigningKey};
 use wheelhouse_base::Timestamp;
 use wheelhouse_client::{Client, ListOptions, kubeconfig};
@@ -86,7 +87,7 @@ impl Inspector<'_> {
         let old = self.other_ca()?;
         let (old_hash, old_since) = (spki_hash(&old)?, CertificateInfo::parse(&old)?.validity.not_before);
         let kubeconfig = |secret: &Value| dependents::kubeconfig(secret, &old_hash, old_since, self.now);
-        let mut found = find(&client, "secrets", "kube-system", Some(dependents::KUBECONFIG_TYPE), kubeconfig).await?;
+        let mut found = find(&client, "secrets", "kube-system", Some(credential::SECRET_TYPE), kubeconfig).await?;
         let token = |secret: &Value| dependents::node_token(secret, active_since, self.now);
         found.extend(find(&client, "secrets", "kube-system", Some(bootstrap_token::TYPE), token).await?);
         found.extend(find(&client, "nodes", "", None, |node| dependents::node(node, &ca)).await?);
