@@ -65,16 +65,6 @@ impl Accounts {
         Self { keys, known: Mutex::new(known), local: Mutex::default(), copies, policies, destinations, changed: Notify::new() }
     }
 
-    /// The audit policy of a cluster in an account's namespace.
-    pub fn audit_policy(&self, namespace: &str, cluster: &ClusterId) -> watch::Receiver<Arc<AuditPolicy>> {
-        self.policies.subscribe(namespace, cluster.as_str())
-    }
-
-    /// The destinations of the account of a namespace.
-    pub fn destinations(&self, namespace: &str) -> watch::Receiver<Arc<Destinations>> {
-        self.destinations.subscribe(namespace, destinations::NAME)
-    }
-
     pub fn receive_audit_policies(&self, objects: &Objects<AuditPolicy>) {
         self.policies.receive(objects);
         self.changed.notify_one();
@@ -155,9 +145,22 @@ impl Accounts {
     }
 }
 
+impl wheelhouse_audit_leader::Accounts for Accounts {
+    /// The audit policy of a cluster in an account's namespace.
+    fn audit_policy(&self, namespace: &str, cluster: &ClusterId) -> watch::Receiver<Arc<AuditPolicy>> {
+        self.policies.subscribe(namespace, cluster.as_str())
+    }
+
+    /// The destinations of the account of a namespace.
+    fn destinations(&self, namespace: &str) -> watch::Receiver<Arc<Destinations>> {
+        self.destinations.subscribe(namespace, destinations::NAME)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+    use wheelhouse_audit_leader::Accounts as _;
 
     use super::*;
 

@@ -184,15 +184,7 @@ impl Leading {
         self.grown.take().into_iter().filter(|owner| self.exists(owner)).map(|owner| self.subject(owner)).collect()
     }
 
-    pub fn log(&self, subject: &Subject) -> Log {
-        self.log_of(&subject.owner)
-    }
-
     /// Returns once the events are in the bucket, and waits while it is away.
-    pub async fn append(&self, subject: &Subject, entries: &[Entry]) -> Result<(), NotLeader> {
-        self.append_to(&subject.owner, entries).await
-    }
-
     pub(super) async fn append_to(&self, owner: &Owner, entries: &[Entry]) -> Result<(), NotLeader> {
         self.sequencer(owner).append(entries.iter().map(event).collect()).await
     }

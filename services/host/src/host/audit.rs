@@ -1,4 +1,4 @@
-//! Connects `wheelhouse_audit_leader` to this host's calls, accounts, disk and replica files.
+//! Connects `wheelhouse_audit_leader` to this host's calls, disk and replica files.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,18 +7,15 @@ use std::time::{Duration, SystemTime};
 use async_trait::async_trait;
 use bytes::Bytes;
 use http::StatusCode;
-use tokio::sync::watch;
 use tokio::time::timeout;
 use wheelhouse_audit_leader::calls::Peers;
 use wheelhouse_audit_leader::{Departure, PATHS, ReplicaAudit, Replicas};
 use wheelhouse_base::{ClusterId, HostName};
 use wheelhouse_fleet::notifications::Sink;
 use wheelhouse_kinds::fleet::notification::NotificationSpec;
-use wheelhouse_kinds::fleet::{AuditPolicy, Destinations};
 use wheelhouse_rocks::HostDisk;
 
 use super::Host;
-use crate::accounts::Accounts;
 use crate::directory::inventory::{ACTIVE, QUARANTINED};
 use crate::directory::{DirectoryError, ReplicaFile};
 use crate::peer_calls::{CallError, PeerCalls, Refusal};
@@ -119,15 +116,5 @@ impl Sink for Host {
 impl Peers for PeerCalls {
     async fn call(&self, host: &HostName, path: &'static str, cluster: &ClusterId, body: Bytes, timeout: Duration) -> Result<Bytes, CallError> {
         PeerCalls::call(self, host, path, cluster, body, timeout).await
-    }
-}
-
-impl wheelhouse_audit_leader::Accounts for Accounts {
-    fn audit_policy(&self, namespace: &str, cluster: &ClusterId) -> watch::Receiver<Arc<AuditPolicy>> {
-        Accounts::audit_policy(self, namespace, cluster)
-    }
-
-    fn destinations(&self, namespace: &str) -> watch::Receiver<Arc<Destinations>> {
-        Accounts::destinations(self, namespace)
     }
 }

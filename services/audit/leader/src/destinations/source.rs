@@ -34,7 +34,7 @@ struct LogReader(wheelhouse_audit_log::Reader);
 
 impl HostedLog {
     pub fn of(leading: &Arc<Leading>, subject: &Subject) -> Self {
-        Self { host: Arc::clone(&leading.host), subject: subject.clone(), log: leading.log(subject), leading: Arc::downgrade(leading) }
+        Self { host: Arc::clone(&leading.host), subject: subject.clone(), log: leading.log_of(&subject.owner), leading: Arc::downgrade(leading) }
     }
 
     pub fn of_deleted(host: &Arc<HostAudit>, subject: Subject, log: wheelhouse_audit_log::Log) -> Self {
@@ -76,7 +76,7 @@ impl Log for HostedLog {
 
     async fn record(&self, loss: &Loss) -> Result<(), String> {
         let Some(leading) = self.leading.upgrade() else { return self.record_in_account(loss).await };
-        let appended = timeout(APPEND_TIMEOUT, leading.append(&self.subject, &[gap(loss, self.host.now())])).await;
+        let appended = timeout(APPEND_TIMEOUT, leading.append_to(&self.subject.owner, &[gap(loss, self.host.now())])).await;
         appended.ok().and_then(Result::ok).ok_or_else(|| "failed to write a Gap to the audit log".to_owned())
     }
 
