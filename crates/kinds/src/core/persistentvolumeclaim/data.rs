@@ -3,11 +3,16 @@
 //! A node-disk volume is named after its claim's uid. A claim that returns without its data
 //! therefore gets a new uid, and an empty volume never has the name of the old one.
 
+use std::collections::BTreeMap;
+
+use k8s_openapi::api::core::v1::NodeSelector;
+use serde::Deserialize;
 use serde_json::Value;
 use wheelhouse_meta::object::Object;
 
 use super::backup::{Fate, fate};
 use crate::core::node::NodeKind;
+use crate::core::node::affinity::NodeTerm;
 use crate::core::persistentvolume::node_disk::{self, Step};
 use crate::core::persistentvolume::{PersistentVolumeKind, trash};
 use crate::framework::restore::Present;
@@ -27,6 +32,8 @@ pub(super) enum Data {
     InTrash(String),
     /// This node had the files, and has not reported its volumes since.
     OnMissingNode(String),
+    /// The volume is on the disk of a node that it selects, and no Node matches.
+    WithoutNode,
     /// The volume is released, and its provisioner may be erasing it.
     Reclaimed,
     /// Only a preview: the PersistentVolume returns with the claim, and says nothing about storage.
@@ -49,6 +56,7 @@ pub(super) fn locate(claim: &Value, name: &str, now: &dyn Present) -> Data {
             // The node moves the files to its trash, and back for the claim.
             Some(_) if volume.annotation(KEEP_DELETED) != Some("false") => Data::OnVolume,
             _ if volume["status"]["phase"] == "Released" && volume["spec"]["persistentVolumeReclaimPolicy"] == "Delete" => Data::Reclaimed,
+            None if local_selector(&volume).is_some_and(|selector| first_selected(&selector, now).is_none()) => Data::WithoutNode,
             _ => Data::OnVolume,
         },
         _ if now.is_assumed(VOLUMES, "", name) => Data::Assumed,
@@ -56,8 +64,41 @@ pub(super) fn locate(claim: &Value, name: &str, now: &dyn Present) -> Data {
     }
 }
 
+/// The node with the data of the volume `name`, if it has stopped reporting.
+pub(super) fn unreachable_node(name: &str, data: &Data, now: &dyn Present) -> Option<String> {
+    let node = match data {
+        Data::InTrash(node) => node.clone(),
+        Data::OnVolume => {
+            let volume = now.get(VOLUMES, "", name)?;
+            volume.annotation(trash::NODE_ANNOTATION).map(str::to_owned).or_else(|| first_selected(&local_selector(&volume)?, now))?
+        }
+        _ => return None,
+    };
+    is_unreachable(&node, now).then_some(node)
+}
+
+/// The node affinity of a `local` or `hostPath` volume. A network disk outlives the nodes that it selects.
+fn local_selector(volume: &Value) -> Option<NodeSelector> {
+    let spec = &volume["spec"];
+    NodeSelector::deserialize(spec.pointer("/nodeAffinity/required").filter(|_| spec["local"].is_object() || spec["hostPath"].is_object())?).ok()
+}
+
+/// Most selectors contain their node's name, which saves reading every Node.
+fn first_selected(selector: &NodeSelector, now: &dyn Present) -> Option<String> {
+    let terms: Vec<NodeTerm> = selector.node_selector_terms.iter().map(NodeTerm::parse).collect();
+    let is_selected = |name: &String| {
+        now.get(NODES, "", name).is_some_and(|node| {
+            let labels = BTreeMap::<String, String>::deserialize(&node["metadata"]["labels"]).unwrap_or_default();
+            terms.iter().any(|term| term.matches(name, &labels))
+        })
+    };
+    let requirements = selector.node_selector_terms.iter().flat_map(|term| term.match_fields.iter().chain(&term.match_expressions).flatten());
+    let mut values = requirements.flat_map(|requirement| requirement.values.iter().flatten()).cloned();
+    values.find(&is_selected).or_else(|| now.names(NODES, "", "").into_iter().find(&is_selected))
+}
+
 /// Whether the node has stopped reporting, so that what it last said may be out of date.
-pub(super) fn is_unreachable(node: &str, now: &dyn Present) -> bool {
+fn is_unreachable(node: &str, now: &dyn Present) -> bool {
     let node = now.get(NODES, "", node).unwrap_or_default();
     node["status"]["conditions"].as_array().into_iter().flatten().any(|condition| condition["type"] == "Ready" && condition["status"] == "Unknown")
 }

@@ -5,8 +5,8 @@ use wheelhouse_meta::object::Object;
 
 use super::PersistentVolumeClaimKind;
 use super::backup::{BINDING, Fate, fate, forget_binding, unbind, volume_name};
-use super::data::{Data, SELECTED_NODE, VOLUMES, is_unreachable, locate};
-use crate::core::persistentvolume::{node_disk, trash};
+use super::data::{Data, SELECTED_NODE, VOLUMES, locate, unreachable_node};
+use crate::core::persistentvolume::node_disk;
 use crate::framework::backup::remove;
 use crate::framework::cluster_state::ApiResult;
 use crate::framework::restore::{MissingData, Present, Reconnection, Restore, keep, keep_annotations};
@@ -51,7 +51,7 @@ fn missing_data(past: &Value, now: &dyn Present) -> Option<MissingData> {
     match locate(past, old, now) {
         Data::Gone => Some(MissingData::Gone),
         _ if !is_attached => Some(MissingData::Detached),
-        Data::OnMissingNode(_) | Data::Reclaimed => Some(MissingData::Unknown),
+        Data::OnMissingNode(_) | Data::WithoutNode | Data::Reclaimed => Some(MissingData::Unknown),
         Data::InTrash(_) if !returns_by_itself(past, old, now) => Some(MissingData::Unknown),
         Data::InTrash(_) | Data::OnVolume | Data::Assumed => None,
     }
@@ -81,25 +81,26 @@ fn describe_binding(past: &Value, live: &Value, now: &dyn Present) -> Option<Str
     if volume_name(live) == Some(old) {
         return describe(past, old, &data, now);
     }
-    let state = if matches!(data, Data::OnVolume | Data::InTrash(_)) { "still exists" } else { "is unknown" };
+    let exists = matches!(data, Data::OnVolume | Data::InTrash(_)) && unreachable_node(old, &data, now).is_none();
+    let state = if exists { "still exists" } else { "is unknown" };
     Some(format!("it is not bound to its old volume {old:?}, whose data {state}; stop its pods, delete the claim and repeat the restore"))
 }
 
 /// The note for a claim that names its old volume. Only a preview says that all is well.
 fn describe(claim: &Value, name: &str, data: &Data, now: &dyn Present) -> Option<String> {
-    let unreachable = |node: &str| is_unreachable(node, now).then(|| format!("its data is unknown until node {node} reports again"));
+    if let Some(node) = unreachable_node(name, data, now) {
+        return Some(format!("its data is unknown until node {node} reports again"));
+    }
     match data {
-        Data::OnVolume => {
-            let stale = now.get(VOLUMES, "", name).and_then(|volume| unreachable(volume.annotation(trash::NODE_ANNOTATION)?));
-            stale.or_else(|| now.is_dry_run().then(|| format!("its data still exists on the volume {name:?}")))
-        }
+        Data::OnVolume => now.is_dry_run().then(|| format!("its data still exists on the volume {name:?}")),
         Data::InTrash(node) if returns_by_itself(claim, name, now) => {
-            unreachable(node).or_else(|| Some(format!("its data still exists on node {node}, and returns with the claim")))
+            Some(format!("its data still exists on node {node}, and returns with the claim"))
         }
         Data::InTrash(node) => Some(format!("its data still exists on node {node}, and returns once you restore persistentvolumes/{name} too")),
         Data::OnMissingNode(node) => {
             Some(format!("its data is unknown: it was on node {node}, and the claim waits until that joins again; delete the claim to start empty"))
         }
+        Data::WithoutNode => Some(format!("its data is unknown: its volume {name:?} is on a node's disk, and selects no Node")),
         Data::Reclaimed => Some(format!("its data is unknown: its volume {name:?} was released with the reclaim policy Delete")),
         Data::Assumed => Some(format!("its data is unknown: its volume {name:?} returns as an object, and has data only if its storage was kept")),
         Data::Gone => None,
