@@ -54,6 +54,7 @@ mod trash_sweeper;
 pub mod trust;
 pub mod unit;
 mod upgrade;
-mod volume_owners;
+#[doc(hidden)]
+pub mod volume_owners;
 pub mod warnings;
 pub mod watchdog;

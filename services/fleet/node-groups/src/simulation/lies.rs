@@ -11,13 +11,14 @@ use std::sync::Arc;
 use k8s_openapi::api::core::v1::{Node, PersistentVolume};
 use parking_lot::Mutex;
 use serde_json::json;
-use wheelhouse_base::{Timestamp, fnv};
+use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::core::persistentvolume::trash;
 use wheelhouse_kinds::fleet::node_group::{NodeGroupStatus, roll};
 use wheelhouse_kinds::view::Key;
 use wheelhouse_tenant_types::group_volumes::{self, HOLDS_VOLUMES};
 
 use super::cloud::DAY;
+use super::dice::Dice;
 use super::hypervisor::{Folder, Hypervisor, Lie, Machine, Rack};
 use crate::controller::Controller;
 use crate::data;
@@ -38,7 +39,7 @@ pub(super) struct Lab {
     /// What a stale list shows.
     earlier: Vec<Instance>,
     volumes: usize,
-    random: u64,
+    dice: Dice,
 }
 
 impl Lab {
@@ -50,19 +51,11 @@ impl Lab {
         let hypervisor = Arc::new(Hypervisor { rack: Arc::clone(&rack), cluster: cluster.clone() });
         let controller =
             Controller { records: Arc::new(records.clone()), clusters: Arc::new(cluster.clone()), provider: hypervisor.clone(), clock: hypervisor };
-        let random = fnv::hash64(seed.to_string().bytes()) | 1;
-        let mut lab = Self { rack, records, key, cluster, controller, memory: Memory::default(), size: 2, earlier: Vec::new(), volumes: 0, random };
+        let dice = Dice::new(seed);
+        let mut lab = Self { rack, records, key, cluster, controller, memory: Memory::default(), size: 2, earlier: Vec::new(), volumes: 0, dice };
         lab.set_budget(true);
         lab.run(6).await;
         lab
-    }
-
-    /// xorshift
-    fn draw(&mut self, sides: usize) -> usize {
-        self.random ^= self.random << 13;
-        self.random ^= self.random >> 7;
-        self.random ^= self.random << 17;
-        (self.random >> 32) as usize % sides
     }
 
     pub fn status(&self) -> NodeGroupStatus {
@@ -175,10 +168,10 @@ impl Lab {
     }
 
     async fn step(&mut self) {
-        let number = self.draw(60);
+        let number = self.dice.draw(60);
         let id = self.machine(number, |machine| machine.instance.id.clone());
         let has_other_writers = self.rack.lock().seed % 4 >= 2;
-        match self.draw(25) {
+        match self.dice.draw(25) {
             0 if has_other_writers => self.shrink_without_record(number % (MAX_SIZE + 1)),
             0..=2 => self.scale(number % (MAX_SIZE + 1)),
             3..=6 => self.add_volume(number, number < 15),
@@ -202,7 +195,7 @@ impl Lab {
             21 => self.cluster.change(|state| (state.away, state.volumes_unlisted) = (number < 10, number >= 50)),
             _ => self.rack.lock().lie = Lie::None,
         }
-        let rounds = self.draw(6);
+        let rounds = self.dice.draw(6);
         self.run(rounds).await;
     }
 

@@ -6,7 +6,9 @@
 
 mod cloud;
 mod consent;
+mod dice;
 mod hypervisor;
+mod joined;
 mod lies;
 mod scenarios;
 
@@ -14,7 +16,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use serde_json::json;
-use wheelhouse_base::{Timestamp, fnv};
+use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::fleet::node_group::roll;
 use wheelhouse_kinds::view::Key;
 use wheelhouse_tenant_types::group_volumes::{self, DISCARDS_ANNOTATION};
@@ -23,6 +25,7 @@ use crate::controller::{Controller, Strays};
 use crate::testing::{MemoryCluster, MemoryRecords, group};
 use crate::world::{BudgetSeen, Memory, NodeSeen, Notice, PodSeen};
 use cloud::{Account, Cloud, DAY, Machine, OWNER};
+use dice::Dice;
 
 const STEPS: usize = 40;
 const MAX_SIZE: usize = 4;
@@ -35,7 +38,7 @@ struct Site {
     /// The group's service, and another.
     services: [(Controller, Strays); 2],
     memory: Memory,
-    random: u64,
+    dice: Dice,
 }
 
 impl Site {
@@ -51,20 +54,11 @@ impl Site {
             let cloud = Arc::new(Cloud { account: Arc::clone(&account), identity });
             (Controller { records: Arc::new(records), clusters: Arc::new(cluster.clone()), provider: cloud.clone(), clock: cloud }, Strays::new())
         });
-        let mut site =
-            Self { account, records, cluster, key, services, memory: Memory::default(), random: fnv::hash64(seed.to_string().bytes()) | 1 };
+        let mut site = Self { account, records, cluster, key, services, memory: Memory::default(), dice: Dice::new(seed) };
         site.run(6).await;
         site.machine(0, |machine| machine.has_data = true);
         site.run(1).await;
         site
-    }
-
-    /// xorshift
-    fn draw(&mut self, sides: usize) -> usize {
-        self.random ^= self.random << 13;
-        self.random ^= self.random >> 7;
-        self.random ^= self.random << 17;
-        (self.random >> 32) as usize % sides
     }
 
     /// Changes one of the machines that exist, if any does.
@@ -156,10 +150,10 @@ impl Site {
     }
 
     async fn step(&mut self) {
-        let number = self.draw(60);
+        let number = self.dice.draw(60);
         let now = self.account.lock().now;
         let is_rare = number < 15;
-        match self.draw(24) {
+        match self.dice.draw(24) {
             0..=3 => self.scale(number % (MAX_SIZE + 1)),
             4..=6 => self.machine(number, |machine| {
                 let takes_pods = |node: &NodeSeen| node.ready && !node.unschedulable;
@@ -185,7 +179,7 @@ impl Site {
             _ if is_rare => self.lose_group().await,
             _ => self.discard(number),
         }
-        let rounds = self.draw(5);
+        let rounds = self.dice.draw(5);
         self.run(rounds).await;
     }
 
