@@ -39,8 +39,15 @@ pub async fn run(api: &Api, output: Output, options: Options) -> Result<(), CliE
 
 /// Makes the changes, if there are any, and returns all settings.
 async fn exchange(api: &Api, Options { name, changes, reset }: Options) -> Result<Reply<SettingValues>, CliError> {
-    let changes: SettingValues = reset.into_iter().chain(changes).collect();
+    let changes = combined(changes, reset)?;
     Ok(if changes.values.is_empty() { api.cluster_settings(&name).await? } else { api.patch_cluster_settings(&name, &changes).await? })
+}
+
+fn combined(changes: Vec<(String, Value)>, reset: Vec<(String, Value)>) -> Result<SettingValues, CliError> {
+    match reset.iter().find(|(name, _)| changes.iter().any(|(changed, _)| changed == name)) {
+        Some((name, _)) => Err(CliError::Usage(format!("cannot both set and reset {name}"))),
+        None => Ok(reset.into_iter().chain(changes).collect()),
+    }
 }
 
 pub fn change(text: &str) -> Result<(String, Value), String> {

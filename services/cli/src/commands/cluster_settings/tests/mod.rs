@@ -133,3 +133,11 @@ fn name_and_value_may_have_blanks_and_another_case() {
     assert_eq!(super::change("deletionProtection="), Err("deletionProtection must be true or false".to_owned()));
     assert!(super::reset("held").is_err_and(|error| error.starts_with("held is not one of the settings ")));
 }
+
+#[test]
+fn a_setting_cannot_be_both_set_and_reset() {
+    let set = || vec![super::change("deletionProtection=true").unwrap()];
+    let with_reset = |name| super::combined(set(), vec![super::reset(name).unwrap()]);
+    assert_eq!(with_reset("DeletionProtection").unwrap_err().to_string(), "cannot both set and reset deletionProtection");
+    assert_eq!(with_reset("additionalPodCIDRs").unwrap().values.len(), 2);
+}
