@@ -81,7 +81,7 @@ fn warning(group: &NodeGroup, staying: usize, remedy: &str) -> Option<String> {
     let removed = holders.len().checked_sub(staying).filter(|removed| *removed > 0)?;
     let which = if staying == 0 { String::new() } else { format!("{removed} of ") };
     let fate = match (group.provider.as_str(), group.spot) {
-        ("local", _) => "The files move to `nodes/volumes` in the service's data directory.".to_owned(),
+        ("local", _) => "Such a machine does not come back. The files move to `nodes/volumes` in the service's data directory.".to_owned(),
         _ if group.conditions.iter().any(|condition| condition.type_ == crate::scaling::ALWAYS_ON) => {
             "This provider cannot stop machines, so the data is erased.".to_owned()
         }

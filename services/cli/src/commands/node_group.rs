@@ -167,7 +167,7 @@ pub(super) async fn agree<T>(
         if consent::shown(&shown) == sent {
             return Err(conflict.into());
         }
-        eprintln!("The volumes have changed meanwhile.");
+        eprintln!("The service has read the volumes again, and they have changed.");
     }
 }
 

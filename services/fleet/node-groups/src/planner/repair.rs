@@ -58,9 +58,11 @@ impl Round<'_, '_> {
                 format!("{node} holds volumes that no request gave up; if they may go, run `{command}`")
             }
             Some(true) if !volumes.is_empty() && volumes.iter().all(Volume::is_deleted) => {
-                format!("{node} keeps deleted volumes for an undo, and is not terminated until they are erased")
+                format!("{node} keeps deleted volumes for an undo, and is not terminated until they are erased, seven days after their deletion")
             }
-            Some(true) => format!("{node} holds the data of PersistentVolumes and is not terminated; delete their claims and volumes to release it"),
+            Some(true) => format!(
+                "{node} holds the data of PersistentVolumes and is not terminated; move the data and delete the claims, or cancel a roll that waits for it"
+            ),
             None => format!("{node} is not terminated until the cluster's PersistentVolumes can be listed"),
         };
         self.block(HOLDS_VOLUMES, message);
