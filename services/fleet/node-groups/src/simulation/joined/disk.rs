@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::Node;
 use serde_json::json;
+use tempfile::TempDir;
 use wheelhouse_base::Revision;
 use wheelhouse_kinds::core::persistentvolume::node_disk::Step;
 use wheelhouse_kinds::view::{Key, ResourceName};
@@ -31,6 +32,8 @@ pub struct Folder {
 
 pub struct Disk {
     pub root: PathBuf,
+    /// Erases `root` with the machine.
+    _directory: TempDir,
     agent: NodeDisk,
     /// How long the machine has run. Its trash counts only that time.
     uptime_seconds: i64,
@@ -39,10 +42,12 @@ pub struct Disk {
 }
 
 impl Disk {
-    pub fn new(root: PathBuf, node: &str, plane: &ControlPlane) -> Self {
-        fs::create_dir_all(&root).unwrap();
+    pub fn new(node: &str, plane: &ControlPlane) -> Self {
+        // The agent syncs each directory that it changes, which is slow on a real disk.
+        let directory = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap();
+        let root = directory.path().to_owned();
         let agent = start_agent(&root, node, plane, 0);
-        Self { root, agent, uptime_seconds: 0, reconciled: 0 }
+        Self { root, _directory: directory, agent, uptime_seconds: 0, reconciled: 0 }
     }
 
     pub fn is_in(&self, plane: &ControlPlane) -> bool {

@@ -8,7 +8,6 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::{Node, PersistentVolume};
 use parking_lot::Mutex;
 use serde_json::json;
-use tempfile::TempDir;
 use wheelhouse_base::{Clock, Revision};
 use wheelhouse_kinds::fleet::node_group::NodeGroupStatus;
 use wheelhouse_kinds::view::{Key, ResourceName};
@@ -48,7 +47,6 @@ pub struct Site {
     /// The machines that counted toward the size after the last reconcile.
     active: Vec<String>,
     last_status: String,
-    directory: TempDir,
 }
 
 impl Site {
@@ -78,8 +76,6 @@ impl Site {
             controller,
             active: Vec::new(),
             last_status: String::new(),
-            // The agent syncs each directory that it changes, which is slow on a real disk.
-            directory: tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap(),
         }
     }
 
@@ -187,15 +183,14 @@ impl Site {
                 self.seen.change(|state| state.nodes.get(name).is_some_and(|node| node.ready) && state.pods.values().any(|pod| pod.node == *name));
             self.oracle.check(Invariant::MachineIsDrainedFirst, !is_serving, || format!("{name} still runs a pod"));
         }
-        for (name, disk) in self.disks.extract_if(.., |name, _| !all.contains(name)) {
+        for (name, _) in self.disks.extract_if(.., |name, _| !all.contains(name)) {
             self.oracle.machine_erased(&name, self.rack.lock().can_stop);
-            fs::remove_dir_all(disk.root).unwrap();
         }
         for name in active.iter().filter(|name| !self.active.contains(name)) {
             if self.disks.contains_key(name) {
                 self.oracle.machine_returned(name);
             } else {
-                self.disks.insert(name.clone(), Disk::new(self.directory.path().join(name), name, &self.plane));
+                self.disks.insert(name.clone(), Disk::new(name, &self.plane));
             }
         }
         self.active = active;
