@@ -71,7 +71,7 @@ pub fn is_intact(resource: &Resource, object: &Value) -> bool {
     is_stored_directly(resource) && fits(object, super::typed_part(resource), 0)
 }
 
-/// Whether the object that the registry works on shows all that [`Check`] looks at in the store.
+/// Whether the object that the registry works on shows all that `Check` looks at in the store.
 pub fn is_stored_directly(resource: &Resource) -> bool {
     is_typed(resource) || (resource.is_custom() && !resource.has_conversion_webhook())
 }
