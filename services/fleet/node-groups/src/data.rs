@@ -12,7 +12,7 @@
 
 use std::collections::BTreeMap;
 
-use k8s_openapi::api::core::v1::{Node, PersistentVolume};
+use k8s_openapi::api::core::v1::{Node, NodeSelectorTerm, PersistentVolume};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde::{Deserialize, Serialize};
 use wheelhouse_kinds::core::node::affinity::NodeTerm;
@@ -72,7 +72,10 @@ pub fn holdings(nodes: &[Node], volumes: &[PersistentVolume]) -> Holdings {
                 add(&mut holdings, name, volume.clone());
             }
         }
-        holdings.entry(BY_LABELS.to_owned()).or_default().push(volume);
+        // A volume that only names its node is not on the one that an earlier claim of its name had.
+        if !selector.node_selector_terms.iter().all(names_nodes) {
+            holdings.entry(BY_LABELS.to_owned()).or_default().push(volume);
+        }
     }
     for node in nodes {
         let name = text(&node.metadata.name);
@@ -84,6 +87,11 @@ pub fn holdings(nodes: &[Node], volumes: &[PersistentVolume]) -> Holdings {
         }
     }
     holdings
+}
+
+fn names_nodes(term: &NodeSelectorTerm) -> bool {
+    let mut requirements = term.match_fields.iter().chain(&term.match_expressions).flatten();
+    requirements.any(|requirement| requirement.operator == "In" && ["metadata.name", "kubernetes.io/hostname"].contains(&requirement.key.as_str()))
 }
 
 fn add(holdings: &mut Holdings, node: &str, volume: Volume) {
@@ -205,5 +213,16 @@ mod tests {
         let seen = |nodes| ClusterSeen::of(nodes, Vec::new(), Vec::new(), Some(holdings(&[], &volumes))).remembering(&conditions);
         assert_eq!(seen(Vec::new()).claims("n"), ["shop/labelled", "deleted pvc-old", "deleted shop/removed"]);
         assert_eq!(seen(vec![NodeSeen { name: "n".into(), ready: true, ..NodeSeen::default() }]).claims("n"), ["shop/labelled"]);
+    }
+
+    #[test]
+    fn a_claim_that_was_created_again_on_another_node_is_not_remembered_on_the_old_one() {
+        let condition =
+            json!({"type": HOLDS_VOLUMES, "status": "True", "reason": "R", "message": "old (shop/db)", "lastTransitionTime": "2026-01-01T00:00:00Z"});
+        let volumes = [volume("db", json!({"local": {"path": "/a"}}), "kubernetes.io/hostname", "new")];
+        let nodes = ["old", "new"].map(|name| NodeSeen { name: name.into(), ready: true, ..NodeSeen::default() }).into();
+        let seen = ClusterSeen::of(nodes, Vec::new(), Vec::new(), Some(holdings(&[], &volumes)));
+        let seen = seen.remembering(&[serde_json::from_value(condition).unwrap()]);
+        assert_eq!(["old", "new"].map(|node| seen.holds_volumes(node)), [Some(false), Some(true)]);
     }
 }
