@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 # Ends a wait that hangs; it is not a performance target.
-TIMEOUT_SECONDS = 600
+TIMEOUT_SECONDS = 180
 POLL_SECONDS = 0.1
 # Build machines' disks are often nearly full.
 SMALL_RESERVE = {"WHEELHOUSE_DISK_RESERVE_MIB": "64"}
