@@ -227,9 +227,7 @@ fn only_envtest_uses_the_switches_of_a_test_server() {
 #[test]
 fn the_generic_registry_names_no_kind() {
     for path in ["../services/apiserver/src/registry", "../services/apiserver/src/dispatch.rs"] {
-        let mut found = mentions_of_kinds(path);
-        // This is the audit log's rule, which decides nothing about the write: a Binding's receipt names its pod.
-        found.retain(|line| !line.ends_with("registry/authors.rs: \"bindings\""));
+        let found = mentions_of_kinds(path);
         assert!(found.is_empty(), "add a hook to Strategy instead:\n{}", found.join("\n"));
     }
 }

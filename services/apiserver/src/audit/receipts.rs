@@ -10,10 +10,16 @@ use wheelhouse_maintenance::backup::receipts::{Committed, receipt_of, replay};
 use wheelhouse_mvcc::KeyValue;
 use wheelhouse_runtime::boxed::BoxFuture;
 
+use crate::request::path::RequestInfo;
 use crate::server::ApiServer;
 
 /// Bounds the memory of [`Receipts`] to about 15 MB.
 const MAX_ENTRIES: usize = 50_000;
+
+/// The subresource that a request's receipt names. The object of a Binding is its pod.
+pub(crate) fn subresource(info: &RequestInfo) -> &str {
+    if info.group.is_empty() && info.resource == "bindings" { "binding" } else { &info.subresource }
+}
 
 /// A transaction that has been proposed and may still commit.
 pub struct InFlight {

@@ -9,7 +9,7 @@ use wheelhouse_mvcc::{Snapshot, Txn};
 
 use super::Call;
 use crate::audit::latency::Layer;
-use crate::audit::receipts::InFlight;
+use crate::audit::receipts::{self, InFlight};
 use crate::request::Answer;
 use crate::security::ledger::Author;
 use crate::storage;
@@ -65,8 +65,7 @@ fn authored(call: &Call<'_>, address: &str) -> Bytes {
         impersonated: seen.impersonated.as_ref().map_or("", |impersonated| impersonated.user.name.as_str()),
         verb: &info.verb,
         version: &info.version,
-        // The object of a Binding is its pod.
-        subresource: if info.group.is_empty() && info.resource == "bindings" { "binding" } else { &info.subresource },
+        subresource: receipts::subresource(info),
         address,
         issued_by: user.groups.iter().find_map(|group| group.strip_prefix(Receipt::ISSUED_BY_GROUP)).unwrap_or_default(),
     };
