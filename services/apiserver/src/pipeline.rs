@@ -446,7 +446,7 @@ impl ApiServer {
             let routed = compiled.cloned().unwrap_or_else(|| self.custom(catalogue.minor())).route(info, &parts.method);
             match routed {
                 Some(route) => route.inspect(|_| incoming.counted.is_custom.store(true, Ordering::Relaxed))?,
-                // Where a group is known, its router answers; where not, nobody's does.
+                // A known group returns a Status, and an unknown one Go's plain 404 page.
                 None if catalogue.knows(&info.group) => return Err(Status::path_not_found().into()),
                 None => return Ok(page_not_found()),
             }
@@ -536,11 +536,11 @@ async fn within(most: Duration, work: impl Future<Output = Answer<Reply>>) -> An
     }
 }
 
-/// Takes in a small body that nobody read: over HTTP/2 a client that still sends sees its stream reset, and not the answer.
+/// Drains a small unread body. Otherwise an HTTP/2 client that is still sending gets a stream reset instead of the response.
 async fn drain_body(parts: &request::Parts, body: ProxyBody) {
     let large = transit::content_length(&parts.headers).is_some_and(|length| length > MAX_DRAINED as u64);
     if !large && !http_body::Body::is_end_stream(&body) {
-        // A longer body, a slow or a broken one: the client is told by the reset.
+        // If the body is longer, slow or broken, the stream is reset.
         let rest: ProxyBody = Limited::new(body, MAX_DRAINED).boxed_unsync();
         let _ = tokio::time::timeout(DRAIN_TIME, rest.collect()).await;
     }

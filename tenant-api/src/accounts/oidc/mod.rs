@@ -45,7 +45,7 @@ pub fn source(account: &str, provider: &Provider) -> Source {
     }
 }
 
-/// The providers of the account that a visitor names. An account that does not exist has none.
+/// The providers of the account that a visitor names. Empty if the account does not exist.
 pub async fn providers_of(app: &App, account: &str) -> Result<Vec<Provider>, Problem> {
     if !is_account_id(account) {
         return Ok(Vec::new());
