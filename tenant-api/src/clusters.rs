@@ -13,8 +13,10 @@ pub(crate) mod upgrades;
 pub(crate) mod usage;
 
 use axum::Json;
-use axum::extract::{Path, Query, State};
+use axum::extract::{FromRequestParts, Path, Query, State};
+use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode};
+use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
 use wheelhouse_client::{ClientError, ListOptions, PatchKind};
 use wheelhouse_kinds::fleet::cluster::settings::{self, table::DELETION_PROTECTION};
@@ -174,6 +176,20 @@ pub async fn get(State(app): State<App>, caller: Caller, Path(name): Path<String
 pub async fn find(caller: &Caller, name: &str) -> Result<Cluster, Problem> {
     parse::cluster_name(name).ok().and_then(|name| caller.role_on(name)).ok_or_else(|| Problem::not_found("cluster", name))?;
     caller.clusters().get(name).await.map_err(|error| Problem::from_client("cluster", name, &error))
+}
+
+/// Extracts the caller of a REST route, and then finds the cluster that the path names.
+pub(crate) struct OnCluster(pub App, pub Caller, pub Cluster);
+
+impl FromRequestParts<App> for OnCluster {
+    type Rejection = Response;
+
+    async fn from_request_parts(parts: &mut Parts, app: &App) -> Result<Self, Response> {
+        let caller = Caller::from_request_parts(parts, app).await.map_err(IntoResponse::into_response)?;
+        let Path(name) = Path::<String>::from_request_parts(parts, app).await.map_err(IntoResponse::into_response)?;
+        let cluster = find(&caller, &name).await.map_err(IntoResponse::into_response)?;
+        Ok(Self(app.clone(), caller, cluster))
+    }
 }
 
 pub async fn change(caller: &Caller, name: &str, request: Patch) -> Result<Cluster, Problem> {

@@ -9,15 +9,15 @@ use wheelhouse_kinds::fleet::{Cluster, Role};
 use wheelhouse_tenant_types::SettingValues;
 
 use crate::auth::Caller;
-use crate::clusters::{find, patch_spec};
+use crate::clusters::{OnCluster, find, patch_spec};
 use crate::hosts::require_hosts;
 use crate::pages::Sent;
 use crate::problem::Problem;
 use crate::state::App;
 
 /// `GET /v1/clusters/{name}/settings`
-pub async fn get(caller: Caller, Path(name): Path<String>) -> Result<Json<SettingValues>, Problem> {
-    Ok(Json(public(&find(&caller, &name).await?)))
+pub async fn get(OnCluster(_, _, cluster): OnCluster) -> Json<SettingValues> {
+    Json(public(&cluster))
 }
 
 /// `PATCH /v1/clusters/{name}/settings`

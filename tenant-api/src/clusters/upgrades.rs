@@ -9,7 +9,6 @@
 
 use axum::Json;
 use axum::body::Bytes;
-use axum::extract::{Path, State};
 use axum::http::{HeaderMap, Method, StatusCode};
 use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
@@ -23,7 +22,7 @@ use wheelhouse_tenant_types::{self as types, UpgradeRequest, UpgradeResult};
 
 use crate::auth::Caller;
 use crate::clusters::backups::relay;
-use crate::clusters::{WRITE_ATTEMPTS, find, public};
+use crate::clusters::{OnCluster, WRITE_ATTEMPTS, find, public};
 use crate::idempotency::{Idempotency, reused};
 use crate::pages::Sent;
 use crate::problem::Problem;
@@ -47,14 +46,12 @@ pub enum Way {
 type Reply = Result<(StatusCode, Json<UpgradeResult>), Problem>;
 
 /// `POST /v1/clusters/{name}/upgrade`
-pub async fn upgrade(State(app): State<App>, caller: Caller, Path(name): Path<String>, headers: HeaderMap, sent: Sent<UpgradeRequest>) -> Reply {
-    let cluster = find(&caller, &name).await?;
+pub async fn upgrade(OnCluster(app, caller, cluster): OnCluster, headers: HeaderMap, sent: Sent<UpgradeRequest>) -> Reply {
     run(&app, &caller, cluster, Way::Upgrade, &sent.read()?, &Idempotency::of(&headers)?).await.map(with_status)
 }
 
 /// `POST /v1/clusters/{name}/rollback`
-pub async fn rollback(State(app): State<App>, caller: Caller, Path(name): Path<String>, headers: HeaderMap, sent: Sent<UpgradeRequest>) -> Reply {
-    let cluster = find(&caller, &name).await?;
+pub async fn rollback(OnCluster(app, caller, cluster): OnCluster, headers: HeaderMap, sent: Sent<UpgradeRequest>) -> Reply {
     run(&app, &caller, cluster, Way::Rollback, &sent.read()?, &Idempotency::of(&headers)?).await.map(with_status)
 }
 

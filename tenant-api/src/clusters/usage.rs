@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::Json;
-use axum::extract::{Path, State};
 use futures::future::join_all;
 use jiff::Timestamp;
 use serde::Deserialize;
@@ -16,7 +15,7 @@ use wheelhouse_tenant_types::{Usage, UsageSample};
 use crate::auth::Caller;
 use crate::cluster_access::bundle;
 use crate::cluster_access::reader::{ClusterReader, require_ready, unreachable};
-use crate::clusters;
+use crate::clusters::OnCluster;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -156,8 +155,8 @@ fn p99(counts: &[u32], bounds: &[u32]) -> Option<u32> {
 }
 
 /// `GET /v1/clusters/{name}/usage`
-pub async fn get(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<Json<Usage>, Problem> {
-    let history = history(&app, &caller, &clusters::find(&caller, &name).await?).await?;
+pub async fn get(OnCluster(app, caller, cluster): OnCluster) -> Result<Json<Usage>, Problem> {
+    let history = history(&app, &caller, &cluster).await?;
     let items = history.iter().filter(|(_, sample)| sample.requests > 0 || sample.nodes.is_some()).map(|(minute, sample)| UsageSample {
         time: Timestamp::from_second(minute * 60).unwrap_or_default().to_string(),
         requests: sample.requests,

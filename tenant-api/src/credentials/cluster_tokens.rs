@@ -1,21 +1,17 @@
 //! Cluster tokens, and what a client needs to use one. Issuing a token writes nothing.
 
 use axum::Json;
-use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use wheelhouse_tenant_types::{self as types, Connection};
 
-use crate::auth::Caller;
 use crate::cluster_access::{bundle, refuse_suspended, seal_token};
-use crate::clusters;
+use crate::clusters::OnCluster;
 use crate::credentials::time_text;
 use crate::hosts::require_new_hosts;
 use crate::problem::Problem;
-use crate::state::App;
 
 /// `POST /v1/clusters/{name}/tokens`. The caller's address is not checked here: the host checks the one that the token is used from.
-pub async fn create(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<(StatusCode, Json<types::ClusterToken>), Problem> {
-    let cluster = clusters::find(&caller, &name).await?;
+pub async fn create(OnCluster(app, caller, cluster): OnCluster) -> Result<(StatusCode, Json<types::ClusterToken>), Problem> {
     refuse_suspended(&cluster)?;
     // A key with a role exists only where the hosts are new.
     if !caller.has_role_key() {
@@ -26,8 +22,7 @@ pub async fn create(State(app): State<App>, caller: Caller, Path(name): Path<Str
 }
 
 /// `GET /v1/clusters/{name}/connection`
-pub async fn connection(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<Json<Connection>, Problem> {
-    let cluster = clusters::find(&caller, &name).await?;
+pub async fn connection(OnCluster(app, _, cluster): OnCluster) -> Result<Json<Connection>, Problem> {
     let (id, ca_certificate) = (cluster.cluster_id(), bundle(&app, &cluster).await?.trusted_cas());
     let server = app.kubeconfig_server.server(&id, &app.base_domain, &app.endpoint).await;
     Ok(Json(Connection { id: id.to_string(), server: server.url, tls_server_name: server.tls_server_name, ca_certificate }))

@@ -1,7 +1,6 @@
 //! A cluster's audit policy. It is an object of the system cluster, named by the cluster's id, and only owners change it.
 
 use axum::Json;
-use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use wheelhouse_access::audit::Policy;
 use wheelhouse_client::Api;
@@ -12,7 +11,7 @@ use wheelhouse_kinds::plan::DeleteOptions;
 use wheelhouse_tenant_types::{AuditPolicy, AuditPolicyRequest};
 
 use crate::auth::Caller;
-use crate::clusters::{WRITE_ATTEMPTS, find};
+use crate::clusters::{OnCluster, WRITE_ATTEMPTS};
 use crate::hosts::require_hosts;
 use crate::pages::Sent;
 use crate::problem::Problem;
@@ -84,21 +83,16 @@ pub(crate) async fn set(app: &App, caller: &Caller, cluster: &Cluster, request: 
 }
 
 /// `GET /v1/clusters/{name}/audit-policy`
-pub async fn get(caller: Caller, Path(name): Path<String>) -> Result<Json<AuditPolicy>, Problem> {
-    read(&caller, &find(&caller, &name).await?).await.map(Json)
+pub async fn get(OnCluster(_, caller, cluster): OnCluster) -> Result<Json<AuditPolicy>, Problem> {
+    read(&caller, &cluster).await.map(Json)
 }
 
 /// `PUT /v1/clusters/{name}/audit-policy`
-pub async fn put(
-    State(app): State<App>,
-    caller: Caller,
-    Path(name): Path<String>,
-    sent: Sent<AuditPolicyRequest>,
-) -> Result<Json<AuditPolicy>, Problem> {
-    set(&app, &caller, &find(&caller, &name).await?, sent.read()?).await.map(Json)
+pub async fn put(OnCluster(app, caller, cluster): OnCluster, sent: Sent<AuditPolicyRequest>) -> Result<Json<AuditPolicy>, Problem> {
+    set(&app, &caller, &cluster, sent.read()?).await.map(Json)
 }
 
 /// `DELETE /v1/clusters/{name}/audit-policy`
-pub async fn delete(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<StatusCode, Problem> {
-    set(&app, &caller, &find(&caller, &name).await?, AuditPolicyRequest::default()).await.map(|_| StatusCode::NO_CONTENT)
+pub async fn delete(OnCluster(app, caller, cluster): OnCluster) -> Result<StatusCode, Problem> {
+    set(&app, &caller, &cluster, AuditPolicyRequest::default()).await.map(|_| StatusCode::NO_CONTENT)
 }

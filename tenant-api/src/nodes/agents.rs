@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use axum::Json;
-use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use futures::future::join_all;
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -19,7 +18,7 @@ use crate::auth::Caller;
 use crate::cluster_access::bundle;
 use crate::cluster_access::reader::{ClusterReader, require_ready, unreachable};
 use crate::clusters::cluster_settings::require_support;
-use crate::clusters::{find, patch_spec};
+use crate::clusters::{OnCluster, patch_spec};
 use crate::draw::Draw;
 use crate::pages::Sent;
 use crate::problem::Problem;
@@ -41,23 +40,18 @@ struct List<T> {
 }
 
 /// `GET /v1/clusters/{name}/agents`
-pub async fn get(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<Json<Agents>, Problem> {
-    Ok(Json(read(&app, &caller, &find(&caller, &name).await?).await?))
+pub async fn get(OnCluster(app, caller, cluster): OnCluster) -> Result<Json<Agents>, Problem> {
+    Ok(Json(read(&app, &caller, &cluster).await?))
 }
 
 /// `POST /v1/clusters/{name}/agents`
-pub async fn post(
-    State(app): State<App>,
-    caller: Caller,
-    Path(name): Path<String>,
-    sent: Sent<AgentUpgradeRequest>,
-) -> Result<(StatusCode, Json<AgentUpgrade>), Problem> {
-    Ok((StatusCode::ACCEPTED, Json(upgrade(&app, &caller, &find(&caller, &name).await?, sent.read()?.trial_seconds).await?)))
+pub async fn post(OnCluster(app, caller, cluster): OnCluster, sent: Sent<AgentUpgradeRequest>) -> Result<(StatusCode, Json<AgentUpgrade>), Problem> {
+    Ok((StatusCode::ACCEPTED, Json(upgrade(&app, &caller, &cluster, sent.read()?.trial_seconds).await?)))
 }
 
 /// `GET /v1/clusters/{name}/join-script`
-pub async fn join_script(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<Json<JoinScript>, Problem> {
-    Ok(Json(script(&app, &caller, &find(&caller, &name).await?).await?))
+pub async fn join_script(OnCluster(app, caller, cluster): OnCluster) -> Result<Json<JoinScript>, Problem> {
+    Ok(Json(script(&app, &caller, &cluster).await?))
 }
 
 pub async fn script(app: &App, caller: &Caller, cluster: &Cluster) -> Result<JoinScript, Problem> {

@@ -1,8 +1,8 @@
 //! A route with its OpenAPI operation.
 //!
-//! The operation is read from the handler's signature: [`Caller`] means an API key, `Query<T>` parameters, [`Sent<T>`] a body and `Json<T>` a
-//! response. A handler with an argument or a result that is not a [`Part`] does not compile as a route. Only what a handler relays without
-//! decoding it is declared by hand.
+//! The operation is read from the handler's signature: [`Caller`] or [`OnCluster`] means an API key, `Query<T>` parameters, [`Sent<T>`] a body and
+//! `Json<T>` a response. A handler with an argument or a result that is not a [`Part`] does not compile as a route. Only what a handler relays
+//! without decoding it is declared by hand.
 
 use axum::Json;
 use axum::body::Body;
@@ -18,6 +18,7 @@ use wheelhouse_tenant_types::{self as types, AuditQuery, CreatorQuery, MonthQuer
 use crate::auth::Caller;
 use crate::auth::permission::Need;
 use crate::changes::Wait;
+use crate::clusters::OnCluster;
 use crate::clusters::backups::relay::Relayed;
 use crate::clusters::metrics::MetricsQuery;
 use crate::pages::{Page, Sent};
@@ -180,6 +181,12 @@ impl Part for Caller {
     fn describe(mut route: Route) -> Route {
         route.operation["security"] = json!([{"apiKey": []}]);
         route
+    }
+}
+
+impl Part for OnCluster {
+    fn describe(route: Route) -> Route {
+        <Caller as Part>::describe(route)
     }
 }
 

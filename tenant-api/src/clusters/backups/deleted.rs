@@ -17,7 +17,7 @@ use wheelhouse_tenant_types::{DeletedClusters, UndeleteRequest};
 
 use super::{claim, require_on_both};
 use crate::auth::Caller;
-use crate::clusters::{self, PublicCluster, public};
+use crate::clusters::{self, Accepted, public};
 use crate::idempotency::{Idempotency, reused};
 use crate::pages::Sent;
 use crate::problem::Problem;
@@ -58,13 +58,7 @@ pub async fn list(State(app): State<App>, caller: Caller) -> Result<Json<Deleted
 }
 
 /// `POST /v1/deleted-clusters/{id}/undelete`
-pub async fn undelete(
-    State(app): State<App>,
-    caller: Caller,
-    Path(id): Path<String>,
-    headers: HeaderMap,
-    sent: Sent<UndeleteRequest>,
-) -> Result<(StatusCode, Json<PublicCluster>), Problem> {
+pub async fn undelete(State(app): State<App>, caller: Caller, Path(id): Path<String>, headers: HeaderMap, sent: Sent<UndeleteRequest>) -> Accepted {
     let request = sent.read()?;
     let cluster = bring_back(&app, &caller, &id, request.name.as_deref(), &Idempotency::of_request(&headers, &sent.bytes)?).await?;
     Ok((StatusCode::ACCEPTED, Json(public(&app, &cluster))))

@@ -4,7 +4,7 @@
 
 use axum::Json;
 use axum::body::Bytes;
-use axum::extract::{Path, Query, State};
+use axum::extract::Query;
 use axum::http::Method;
 use serde_json::json;
 use wheelhouse_base::Timestamp;
@@ -18,7 +18,7 @@ use super::relay::{self, Relayed};
 use crate::auth::Caller;
 use crate::cluster_access::bundle;
 use crate::cluster_access::reader::{ClusterReader, require_ready};
-use crate::clusters::find;
+use crate::clusters::OnCluster;
 use crate::pages::Sent;
 use crate::problem::Problem;
 use crate::record;
@@ -36,20 +36,18 @@ pub async fn status(app: &App, caller: &Caller, cluster: &Cluster) -> Result<Bac
 }
 
 /// `GET /v1/clusters/{name}/backup`
-pub async fn get(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<Json<BackupStatus>, Problem> {
-    status(&app, &caller, &find(&caller, &name).await?).await.map(Json)
+pub async fn get(OnCluster(app, caller, cluster): OnCluster) -> Result<Json<BackupStatus>, Problem> {
+    status(&app, &caller, &cluster).await.map(Json)
 }
 
 /// `GET /v1/clusters/{name}/backup/export`
-pub async fn export(State(app): State<App>, caller: Caller, Path(name): Path<String>, Query(given): Query<Parameters>) -> Result<Relayed, Problem> {
-    let cluster = find(&caller, &name).await?;
+pub async fn export(OnCluster(app, caller, cluster): OnCluster, Query(given): Query<Parameters>) -> Result<Relayed, Problem> {
     let path = format!("{BASE}/export?{}", query(&given, &["at"], app.clock.now())?);
     relay::send(&app, &caller, &cluster, Method::GET, &path, Bytes::new()).await
 }
 
 /// `GET /v1/clusters/{name}/backup/diff`
-pub async fn diff(State(app): State<App>, caller: Caller, Path(name): Path<String>, Query(given): Query<Parameters>) -> Result<Relayed, Problem> {
-    let cluster = find(&caller, &name).await?;
+pub async fn diff(OnCluster(app, caller, cluster): OnCluster, Query(given): Query<Parameters>) -> Result<Relayed, Problem> {
     let path = format!("{BASE}/diff?{}", query(&given, &["from", "to"], app.clock.now())?);
     relay::send(&app, &caller, &cluster, Method::GET, &path, Bytes::new()).await
 }
@@ -72,18 +70,12 @@ pub async fn put_back(app: &App, caller: &Caller, cluster: &Cluster, request: Re
 }
 
 /// `POST /v1/clusters/{name}/backup/restore-objects`
-pub async fn restore_objects(
-    State(app): State<App>,
-    caller: Caller,
-    Path(name): Path<String>,
-    sent: Sent<RestoreObjects>,
-) -> Result<Relayed, Problem> {
-    put_back(&app, &caller, &find(&caller, &name).await?, sent.read()?).await
+pub async fn restore_objects(OnCluster(app, caller, cluster): OnCluster, sent: Sent<RestoreObjects>) -> Result<Relayed, Problem> {
+    put_back(&app, &caller, &cluster, sent.read()?).await
 }
 
 /// `POST /v1/clusters/{name}/backup/undo`
-pub async fn undo(State(app): State<App>, caller: Caller, Path(name): Path<String>, sent: Sent<UndoRequest>) -> Result<Relayed, Problem> {
-    let cluster = find(&caller, &name).await?;
+pub async fn undo(OnCluster(app, caller, cluster): OnCluster, sent: Sent<UndoRequest>) -> Result<Relayed, Problem> {
     let UndoRequest { request, revision, through, replace, dry_run, .. } = sent.read()?;
     record::describe(format!("undo of the request after revision {revision}"));
     record::dry_run(dry_run);

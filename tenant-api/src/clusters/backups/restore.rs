@@ -4,7 +4,6 @@
 //! the id from the key, so a retry finds its own restore.
 
 use axum::Json;
-use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use serde_json::json;
 use wheelhouse_base::Moment;
@@ -15,7 +14,7 @@ use wheelhouse_tenant_types::RestoreRequest;
 
 use super::{has_archived_condition, past_moment, require_archive, require_not_deleting};
 use crate::auth::Caller;
-use crate::clusters::{PublicCluster, PublicRestore, WRITE_ATTEMPTS, find, public, ready_replicas};
+use crate::clusters::{Accepted, OnCluster, PublicRestore, WRITE_ATTEMPTS, find, public, ready_replicas};
 use crate::idempotency::{Idempotency, reused};
 use crate::pages::Sent;
 use crate::problem::Problem;
@@ -41,14 +40,7 @@ pub(crate) fn progress(cluster: &Cluster) -> Option<PublicRestore> {
 }
 
 /// `POST /v1/clusters/{name}/restore`
-pub async fn post(
-    State(app): State<App>,
-    caller: Caller,
-    Path(name): Path<String>,
-    headers: HeaderMap,
-    sent: Sent<RestoreRequest>,
-) -> Result<(StatusCode, Json<PublicCluster>), Problem> {
-    let cluster = find(&caller, &name).await?;
+pub async fn post(OnCluster(app, caller, cluster): OnCluster, headers: HeaderMap, sent: Sent<RestoreRequest>) -> Accepted {
     let request = sent.read()?;
     let at = match request.at {
         Some(at) => past_moment("at", &at, app.clock.now())?,
