@@ -40,15 +40,23 @@ impl ClusterReader {
         Ok(Self::new(app, cluster, Connection::as_caller(app, caller, cluster, &bundle(app, cluster).await?).await?))
     }
 
-    /// Connects as this service, to one replica or to any. It is for the service's own routes, which RBAC does not open to viewers.
-    pub fn as_service(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle, replica: Option<u64>) -> Result<Self, Problem> {
+    /// Connects as this service, to any replica. It is for the service's own routes, which RBAC does not open to viewers.
+    pub fn as_service(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Self, Problem> {
         caller.check_address(cluster)?;
-        let prefix = replica.map(|replica| format!("r{replica}.")).unwrap_or_default();
-        Ok(Self::new(app, cluster, Connection::as_service(app, cluster, bundle, &prefix)?))
+        Ok(Self::new(app, cluster, Connection::as_service(app, cluster, bundle, "")?))
     }
 
-    /// Does not check the caller's address.
-    pub fn new(app: &App, cluster: &Cluster, connection: Connection) -> Self {
+    /// Connects as this service to each ready replica. Without a `caller`, no address is checked.
+    pub fn of_replicas(app: &App, caller: Option<&Caller>, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Vec<Self>, Problem> {
+        let mut readers = Vec::new();
+        for member in cluster.status.iter().flat_map(|status| &status.members).filter(|member| member.ready) {
+            caller.map_or(Ok(()), |caller| caller.check_address(cluster))?;
+            readers.push(Self::new(app, cluster, Connection::as_service(app, cluster, bundle, &format!("r{}.", member.replica_id))?));
+        }
+        Ok(readers)
+    }
+
+    fn new(app: &App, cluster: &Cluster, connection: Connection) -> Self {
         Self { connection, permits: app.read_permits.limited_to(cluster.namespace(), MAX_READS) }
     }
 

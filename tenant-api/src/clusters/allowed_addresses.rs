@@ -9,8 +9,8 @@ use wheelhouse_kinds::fleet::cluster::addresses::{AddressList, MAX_ALLOWED_ADDRE
 use wheelhouse_kinds::fleet::{Cluster, NodeGroup, Role};
 
 use crate::auth::Caller;
+use crate::cluster_access::bundle;
 use crate::cluster_access::reader::ClusterReader;
-use crate::cluster_access::{Connection, bundle};
 use crate::hosts::require_new_hosts;
 use crate::problem::Problem;
 use crate::state::App;
@@ -58,12 +58,8 @@ pub(crate) async fn require_nodes_pass(app: &App, caller: &Caller, cluster: &Clu
 
 /// Asks every replica, because one that has just started has no nodes yet. The caller may be outside the present list.
 async fn connected_nodes(app: &App, cluster: &Cluster) -> Result<BTreeMap<String, IpAddr>, Problem> {
-    let bundle = bundle(app, cluster).await?;
-    let mut reads = Vec::new();
-    for member in cluster.status.iter().flat_map(|status| &status.members).filter(|member| member.ready) {
-        let reader = ClusterReader::new(app, cluster, Connection::as_service(app, cluster, &bundle, &format!("r{}.", member.replica_id))?);
-        reads.push(async move { reader.json::<BTreeMap<String, IpAddr>>(SOURCES_PATH, "application/json").await });
-    }
+    let readers = ClusterReader::of_replicas(app, None, cluster, &bundle(app, cluster).await?)?;
+    let reads: Vec<_> = readers.iter().map(|reader| reader.json::<BTreeMap<String, IpAddr>>(SOURCES_PATH, "application/json")).collect();
     let answers: Vec<_> = join_all(reads).await.into_iter().flatten().collect();
     if answers.is_empty() {
         return Err(Problem::conflict("cannot check the list against the nodes, because the cluster does not respond; try again, or pass --force"));

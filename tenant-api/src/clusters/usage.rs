@@ -9,6 +9,7 @@ use axum::Json;
 use futures::future::join_all;
 use jiff::Timestamp;
 use serde::Deserialize;
+use tokio::time::timeout;
 use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_tenant_types::{Usage, UsageSample};
 
@@ -92,12 +93,9 @@ struct Report {
 /// Reads the history without waking the cluster.
 pub async fn history(app: &App, caller: &Caller, cluster: &Cluster) -> Result<History, Problem> {
     require_ready(cluster)?;
-    let bundle = bundle(app, cluster).await?;
-    let mut reads = Vec::new();
-    for member in cluster.status.iter().flat_map(|status| &status.members).filter(|member| member.ready) {
-        let reader = ClusterReader::as_service(app, caller, cluster, &bundle, Some(member.replica_id.0))?;
-        reads.push(tokio::time::timeout(REPLICA_TIMEOUT, async move { reader.json::<Report>("/wheelhouse/usage", "application/json").await }));
-    }
+    let readers = ClusterReader::of_replicas(app, Some(caller), cluster, &bundle(app, cluster).await?)?;
+    let reads: Vec<_> =
+        readers.iter().map(|reader| timeout(REPLICA_TIMEOUT, reader.json::<Report>("/wheelhouse/usage", "application/json"))).collect();
     let reports: Vec<Report> = join_all(reads).await.into_iter().flatten().flatten().collect();
     merge(&reports, app.now().as_second() / 60).ok_or_else(unreachable)
 }

@@ -58,7 +58,7 @@ pub async fn script(app: &App, caller: &Caller, cluster: &Cluster) -> Result<Joi
     require_ready(cluster)?;
     let bundle = bundle(app, cluster).await?;
     // Any host's build can join, so this also works while the hosts are being upgraded.
-    let builds = offer(ClusterReader::as_service(app, caller, cluster, &bundle, None)?).await.ok_or_else(unreachable)?;
+    let builds = offer(ClusterReader::as_service(app, caller, cluster, &bundle)?).await.ok_or_else(unreachable)?;
     if builds.is_empty() {
         return Err(Problem::conflict("the service offers no agent; ask the operator to install wheelhouse-node on the hosts"));
     }
@@ -117,18 +117,15 @@ pub async fn upgrade(app: &App, caller: &Caller, cluster: &Cluster, trial_second
 async fn last_upgrade(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Option<(Order, AgentUpgrade)>, Problem> {
     let Some(order) = Order::of(&cluster.settings()) else { return Ok(None) };
     let path = format!("/api/v1/namespaces/kube-system/configmaps?fieldSelector=metadata.name%3D{PROGRESS_NAME}");
-    let stored: List<ConfigMap> = ClusterReader::as_service(app, caller, cluster, bundle, None)?.json(&path, JSON).await?;
+    let stored: List<ConfigMap> = ClusterReader::as_service(app, caller, cluster, bundle)?.json(&path, JSON).await?;
     let status = order.status(stored.items.first(), app.clock.now().as_secs());
     Ok(Some((order, status)))
 }
 
 /// The builds that a node gets from whichever replica it reaches.
 async fn common_builds(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Vec<AgentBuild>, Problem> {
-    let mut reads = Vec::new();
-    for member in cluster.status.iter().flat_map(|status| &status.members).filter(|member| member.ready) {
-        reads.push(offer(ClusterReader::as_service(app, caller, cluster, bundle, Some(member.replica_id.0))?));
-    }
-    let offers = join_all(reads).await.into_iter().flatten();
+    let readers = ClusterReader::of_replicas(app, Some(caller), cluster, bundle)?;
+    let offers = join_all(readers.into_iter().map(offer)).await.into_iter().flatten();
     offers.reduce(|common, other| common.into_iter().filter(|build| other.contains(build)).collect()).ok_or_else(unreachable)
 }
 

@@ -32,7 +32,7 @@ type Parameters = Vec<(String, String)>;
 /// Fails with 409 unless the cluster is ready.
 pub async fn status(app: &App, caller: &Caller, cluster: &Cluster) -> Result<BackupStatus, Problem> {
     require_ready(cluster)?;
-    ClusterReader::as_service(app, caller, cluster, &bundle(app, cluster).await?, None)?.json(BASE, "application/json").await
+    ClusterReader::as_service(app, caller, cluster, &bundle(app, cluster).await?)?.json(BASE, "application/json").await
 }
 
 /// `GET /v1/clusters/{name}/backup`
