@@ -20,7 +20,7 @@ use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
 use wheelhouse_client::{ClientError, ListOptions, PatchKind};
 use wheelhouse_kinds::fleet::cluster::settings::{self, table::DELETION_PROTECTION};
-use wheelhouse_kinds::fleet::{self, Cluster, Role};
+use wheelhouse_kinds::fleet::{self, Annotation, Cluster, Role};
 use wheelhouse_kinds::plan::DeleteOptions;
 pub use wheelhouse_tenant_types::{Cluster as PublicCluster, ClusterState, Restore as PublicRestore};
 use wheelhouse_tenant_types::{ClusterAccessRequest, ClusterPatch, ClusterRequest, Network, NewClusterRequest, SettingValues, parse};
@@ -38,6 +38,8 @@ use crate::{record, versions};
 
 /// How often a conditional write is tried. Controllers update a new cluster's status several times in its first second.
 pub(crate) const WRITE_ATTEMPTS: usize = 8;
+/// How many restores, and how many upgrade requests, a Cluster remembers.
+const HISTORY_LENGTH: usize = 32;
 
 /// The settings of a new cluster. The API and the console both fill it in.
 #[derive(Default)]
@@ -241,6 +243,12 @@ pub(crate) async fn patch_spec(caller: &Caller, name: &str, spec: Value) -> Resu
         return Err(Problem::conflict(message));
     }
     patched.map_err(|error| Problem::from_client("cluster", name, &error))
+}
+
+/// A merge patch of `spec` that conflicts if `cluster` has changed. It puts `entry` first in `history`, where a retry finds it.
+fn order_patch(cluster: &Cluster, spec: &Value, history: &Annotation<[String]>, entry: String) -> Value {
+    let entries: Vec<String> = std::iter::once(entry).chain(history.get(&cluster.metadata).unwrap_or_default()).take(HISTORY_LENGTH).collect();
+    history.set_in(json!({"metadata": {"resourceVersion": cluster.metadata.resource_version}, "spec": spec}), entries.as_slice())
 }
 
 pub async fn patch(

@@ -22,14 +22,13 @@ use wheelhouse_tenant_types::{self as types, UpgradeRequest, UpgradeResult};
 
 use crate::auth::Caller;
 use crate::clusters::backups::relay;
-use crate::clusters::{OnCluster, WRITE_ATTEMPTS, find, public};
+use crate::clusters::{OnCluster, WRITE_ATTEMPTS, find, order_patch, public};
 use crate::idempotency::{Idempotency, reused};
 use crate::pages::Sent;
 use crate::problem::Problem;
 use crate::state::App;
 use crate::{record, versions};
 
-const HISTORY_LENGTH: usize = 32;
 pub const ID_LENGTH: usize = 16;
 
 /// The reason of a finding whose object a forced rollback deletes. The check lists these first, so its cap never hides them all.
@@ -146,13 +145,9 @@ impl Checked {
             if UPGRADES.items(&cluster.metadata).any(|known| known == entry) {
                 return Ok(cluster);
             }
-            let entries = std::iter::once(entry.as_str()).chain(UPGRADES.items(&cluster.metadata)).take(HISTORY_LENGTH).map(str::to_owned);
-            let mut patch = json!({
-                "metadata": {"resourceVersion": cluster.metadata.resource_version},
-                // A merge patch keeps the fields that it omits, so `force` is spelled out.
-                "spec": {"upgrade": {"id": order.id, "from": order.from, "to": order.to, "force": order.force}},
-            });
-            UPGRADES.set(&mut patch, Vec::from_iter(entries).as_slice());
+            // A merge patch keeps the fields that it omits, so `force` is spelled out.
+            let spec = json!({"upgrade": {"id": order.id, "from": order.from, "to": order.to, "force": order.force}});
+            let patch = order_patch(&cluster, &spec, &UPGRADES, entry);
             match caller.clusters().patch(&name, "", PatchKind::Merge, "", &patch).await {
                 Err(error) if error.is_conflict() && attempt < WRITE_ATTEMPTS => attempt += 1,
                 patched => return patched.map_err(|error| Problem::from_client("cluster", &name, &error)),

@@ -14,14 +14,13 @@ use wheelhouse_tenant_types::RestoreRequest;
 
 use super::{has_archived_condition, past_moment, require_archive, require_not_deleting};
 use crate::auth::Caller;
-use crate::clusters::{Accepted, OnCluster, PublicRestore, WRITE_ATTEMPTS, find, public, ready_replicas};
+use crate::clusters::{Accepted, OnCluster, PublicRestore, WRITE_ATTEMPTS, find, order_patch, public, ready_replicas};
 use crate::idempotency::{Idempotency, reused};
 use crate::pages::Sent;
 use crate::problem::Problem;
 use crate::record;
 use crate::state::App;
 
-const HISTORY_LENGTH: usize = 32;
 const ID_LENGTH: usize = 16;
 
 /// The cluster's last restore, or the loading of a clone or an undeleted cluster. One that the leader has not reported yet is already running.
@@ -66,13 +65,9 @@ pub async fn start(app: &App, caller: &Caller, mut cluster: Cluster, at: Moment,
         if attempt == 1 {
             require_archive(app, caller, &cluster).await?;
         }
-        let ids = std::iter::once(restore.id.as_str()).chain(annotations::RESTORES.items(&cluster.metadata)).take(HISTORY_LENGTH).map(str::to_owned);
-        let mut patch = json!({
-            "metadata": {"resourceVersion": cluster.metadata.resource_version},
-            // A merge patch keeps the fields that it omits, so `lost` is spelled out.
-            "spec": {"restore": {"id": restore.id, "at": at, "lost": lost}},
-        });
-        annotations::RESTORES.set(&mut patch, Vec::from_iter(ids).as_slice());
+        // A merge patch keeps the fields that it omits, so `lost` is spelled out.
+        let spec = json!({"restore": {"id": restore.id, "at": at, "lost": lost}});
+        let mut patch = order_patch(&cluster, &spec, &annotations::RESTORES, restore.id.clone());
         annotations::RESTORE_AUTHOR.set(&mut patch, format!("{}:{}", restore.id, caller.user()).as_str());
         match caller.clusters().patch(&name, "", PatchKind::Merge, "", &patch).await {
             Err(error) if error.is_conflict() && attempt < WRITE_ATTEMPTS => attempt += 1,
