@@ -294,16 +294,21 @@ impl Caller {
         &self.client
     }
 
+    /// The account's objects of one of the fleet's kinds.
+    pub(crate) fn objects(&self, plural: &str) -> Api<'_> {
+        self.client.api(fleet::GROUP, fleet::VERSION, plural, &self.namespace())
+    }
+
     pub fn clusters(&self) -> Api<'_> {
-        self.client.api(fleet::GROUP, fleet::VERSION, "clusters", &self.namespace())
+        self.objects("clusters")
     }
 
     pub fn node_groups(&self) -> Api<'_> {
-        self.client.api(fleet::GROUP, fleet::VERSION, "nodegroups", &self.namespace())
+        self.objects("nodegroups")
     }
 
     pub fn api_keys(&self) -> Api<'_> {
-        self.client.api(fleet::GROUP, fleet::VERSION, "apikeys", &self.namespace())
+        self.objects("apikeys")
     }
 }
 

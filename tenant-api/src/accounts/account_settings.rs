@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use wheelhouse_client::{Api, ClientError};
 use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, NAME, PLURAL};
-use wheelhouse_kinds::fleet::{self, AccountSettings, Role};
+use wheelhouse_kinds::fleet::{AccountSettings, Role};
 
 use crate::accounts::last_owner;
 use crate::auth::{Caller, settings_of};
@@ -37,7 +37,7 @@ pub(crate) async fn write<T>(
     mut change: impl FnMut(&mut AccountSettingsSpec) -> Result<T, Problem>,
 ) -> Result<T, Problem> {
     let _turn = app.settings_writers.limited_to(caller.id(), 1).acquire_owned().await;
-    let api = caller.client().api(fleet::GROUP, fleet::VERSION, PLURAL, &caller.namespace());
+    let api = caller.objects(PLURAL);
     for _ in 0..ATTEMPTS {
         let before = settings_of(app, caller.id()).await?;
         let mut after = before.clone();

@@ -3,10 +3,9 @@
 use axum::Json;
 use axum::http::StatusCode;
 use wheelhouse_access::audit::Policy;
-use wheelhouse_client::Api;
 use wheelhouse_kinds::fleet::audit_policy::{AuditPolicySpec, PLURAL};
 use wheelhouse_kinds::fleet::host::all_know_visibility;
-use wheelhouse_kinds::fleet::{self, AuditPolicy as Stored, Cluster};
+use wheelhouse_kinds::fleet::{AuditPolicy as Stored, Cluster};
 use wheelhouse_kinds::plan::DeleteOptions;
 use wheelhouse_tenant_types::{AuditPolicy, AuditPolicyRequest};
 
@@ -20,12 +19,8 @@ use crate::state::App;
 
 const WHAT: &str = "audit policy";
 
-fn api(caller: &Caller) -> Api<'_> {
-    caller.client().api(fleet::GROUP, fleet::VERSION, PLURAL, &caller.namespace())
-}
-
 async fn stored(caller: &Caller, cluster: &Cluster) -> Result<Option<Stored>, Problem> {
-    match api(caller).find(cluster.cluster_id().as_str()).await {
+    match caller.objects(PLURAL).find(cluster.cluster_id().as_str()).await {
         // Hosts of an older build do not grant this read.
         Err(error) if error.code() == 403 => Ok(None),
         found => found.map_err(|error| Problem::from_client(WHAT, cluster.name(), &error)),
@@ -59,14 +54,14 @@ pub(crate) async fn set(app: &App, caller: &Caller, cluster: &Cluster, request: 
         }
         // Conditional, so that the recorded difference is the one that was made.
         let written = match old {
-            None => api(caller).create::<Stored>(&Stored::of(caller.id(), &id, spec.clone())).await.map(drop),
+            None => caller.objects(PLURAL).create::<Stored>(&Stored::of(caller.id(), &id, spec.clone())).await.map(drop),
             Some(old) if is_default => {
                 let options = DeleteOptions { resource_version: old.metadata.resource_version, ..DeleteOptions::default() };
-                api(caller).delete(id.as_str(), &options).await.map(drop)
+                caller.objects(PLURAL).delete(id.as_str(), &options).await.map(drop)
             }
             Some(mut old) => {
                 old.spec = spec.clone();
-                api(caller).update::<Stored>(id.as_str(), "", &old).await.map(drop)
+                caller.objects(PLURAL).update::<Stored>(id.as_str(), "", &old).await.map(drop)
             }
         };
         match written {

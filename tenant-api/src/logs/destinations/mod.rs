@@ -12,9 +12,9 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use wheelhouse_base::Timestamp;
+use wheelhouse_kinds::fleet::Destinations;
 use wheelhouse_kinds::fleet::destinations::{Destination as Stored, DestinationsSpec, MAX_DESTINATIONS, MAX_ENTRIES, NAME, PLURAL};
 use wheelhouse_kinds::fleet::host::all_know_visibility;
-use wheelhouse_kinds::fleet::{self, Destinations};
 use wheelhouse_tenant_types::{Destination, DestinationRequest, DestinationTest};
 
 use self::convert::public;
@@ -127,7 +127,7 @@ fn find<'a>(spec: &'a DestinationsSpec, name: &str) -> Result<&'a Stored, Proble
 }
 
 async fn read(caller: &Caller) -> Result<Destinations, Problem> {
-    match caller.client().api(fleet::GROUP, fleet::VERSION, PLURAL, &caller.namespace()).get(NAME).await {
+    match caller.objects(PLURAL).get(NAME).await {
         // Hosts of an older build neither serve the kind nor grant this read.
         Err(error) if matches!(error.code(), 403 | 404) => Ok(Destinations::empty(caller.id())),
         read => read.map_err(|error| Problem::from_client("list of destinations", "", &error)),
@@ -140,7 +140,7 @@ fn by_name(spec: &DestinationsSpec) -> BTreeMap<String, Destination> {
 
 /// `change` runs again after a conflict.
 async fn update<T>(caller: &Caller, mut change: impl FnMut(&mut DestinationsSpec) -> Result<T, Problem>) -> Result<T, Problem> {
-    let api = caller.client().api(fleet::GROUP, fleet::VERSION, PLURAL, &caller.namespace());
+    let api = caller.objects(PLURAL);
     for _ in 0..ATTEMPTS {
         let mut object = read(caller).await?;
         let before = by_name(&object.spec);
