@@ -75,9 +75,7 @@ fn spec_fields(settings: &Settings) -> Map<String, Value> {
 
 pub async fn make(caller: &Caller, cluster: &str, request: Create, idempotency: &Idempotency) -> Result<NodeGroup, Problem> {
     let owner = clusters::find(caller, cluster).await?;
-    if owner.is_deleting() {
-        return Err(Problem::conflict(format!("cluster {cluster:?} is being deleted")));
-    }
+    clusters::backups::require_not_deleting(&owner)?;
     check_image(caller, cluster, request.settings.image.as_deref(), "").await?;
     let name = NodeGroup::object_name(cluster, &request.name);
     let mut spec = spec_fields(&request.settings);

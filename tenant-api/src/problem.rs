@@ -105,19 +105,17 @@ impl Problem {
 
     /// The problem behind an answer of the system API, or of a tenant's cluster, to a request about `what`.
     pub fn from_client(what: &str, name: &str, error: &ClientError) -> Self {
+        let expired = |detail: &str| Self::new(StatusCode::GONE, "expired", "The list has expired", detail);
         match error.code() {
             400 => Self::bad_request(error.to_string()),
             code if matches!(code, 413 | 414 | 431) || matches!(error, ClientError::Request(_)) => {
                 Self::bad_request(format!("a name or value is too long for the {what}"))
             }
-            410 => Self::new(StatusCode::GONE, "expired", "The list has expired", "the `continue` token is too old; list again from the first page"),
+            410 => expired("the `continue` token is too old; list again from the first page"),
             // A list has no name, and only its token can ask for a revision.
-            504 if name.is_empty() && has_cause(error, RESOURCE_VERSION_TOO_LARGE) => Self::new(
-                StatusCode::GONE,
-                "expired",
-                "The list has expired",
-                "the `continue` token is not from this list; list again from the first page",
-            ),
+            504 if name.is_empty() && has_cause(error, RESOURCE_VERSION_TOO_LARGE) => {
+                expired("the `continue` token is not from this list; list again from the first page")
+            }
             404 => Self::not_found(what, name),
             409 if error.reason() == STARTING => Self::conflict(error.to_string()),
             409 if error.is_already_exists() => Self::already_exists(what, name),
@@ -130,9 +128,7 @@ impl Problem {
                         .iter()
                         .map(|e| format!("{}: {}", e["field"].as_str().unwrap_or_default(), e["message"].as_str().unwrap_or_default()))
                         .collect();
-                    let mut problem = Self::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", "The request has invalid fields", texts.join("; "));
-                    problem.errors = errors;
-                    problem
+                    Self { detail: texts.join("; "), errors, ..Self::invalid("", "") }
                 }
                 _ => Self::bad_request(error.to_string()),
             },

@@ -27,11 +27,9 @@ const WHAT: &str = "deleted cluster";
 
 /// The clusters that can be undeleted now and that the caller may view, newest first.
 pub async fn all(app: &App, caller: &Caller) -> Result<Vec<PublicDeleted>, Problem> {
-    let options = ListOptions { label_selector: DELETED_LABEL.to_owned(), ..ListOptions::default() };
-    let records: Vec<ConfigMap> = records(caller).items(&options).await.map_err(|error| Problem::from_client(WHAT, "", &error))?;
+    let mut deleted = stored(caller).await?;
     let in_use: Vec<ClusterId> = clusters::stored(caller).await?.iter().map(Cluster::cluster_id).collect();
     let now = app.clock.now();
-    let mut deleted: Vec<DeletedCluster> = records.iter().filter_map(DeletedCluster::read).collect();
     deleted.retain(|deleted| now < deleted.expires_at() && !in_use.contains(&deleted.id) && caller.may(Role::Viewer, &deleted.name));
     deleted.sort_by_key(|deleted| std::cmp::Reverse(deleted.deleted_at));
     let time = |at: Timestamp| Moment::Time(Timestamp::from_secs(at.as_secs())).to_string();
@@ -46,9 +44,7 @@ pub async fn all(app: &App, caller: &Caller) -> Result<Vec<PublicDeleted>, Probl
 
 /// The address list of the last deleted cluster of this name. Empty if there is no record of one.
 pub(crate) async fn addresses_of_namesake(caller: &Caller, name: &str) -> Result<Vec<String>, Problem> {
-    let options = ListOptions { label_selector: DELETED_LABEL.to_owned(), ..ListOptions::default() };
-    let records: Vec<ConfigMap> = records(caller).items(&options).await.map_err(|error| Problem::from_client(WHAT, "", &error))?;
-    let last = records.iter().filter_map(DeletedCluster::read).filter(|deleted| deleted.name == name).max_by_key(|deleted| deleted.deleted_at);
+    let last = stored(caller).await?.into_iter().filter(|deleted| deleted.name == name).max_by_key(|deleted| deleted.deleted_at);
     Ok(last.and_then(|deleted| deleted.spec.allowed_addresses).unwrap_or_default())
 }
 
@@ -126,6 +122,12 @@ async fn already_undeleted(caller: &Caller, id: &ClusterId, idempotency: &Idempo
     }
     let made = idempotency.made(&caller.clusters(), "cluster", cluster.name()).await?;
     made.map(Some).ok_or_else(|| Problem::conflict(format!("cluster {id} is not deleted; its name is {:?}", cluster.name())))
+}
+
+async fn stored(caller: &Caller) -> Result<Vec<DeletedCluster>, Problem> {
+    let options = ListOptions { label_selector: DELETED_LABEL.to_owned(), ..ListOptions::default() };
+    let records: Vec<ConfigMap> = records(caller).items(&options).await.map_err(|error| Problem::from_client(WHAT, "", &error))?;
+    Ok(records.iter().filter_map(DeletedCluster::read).collect())
 }
 
 fn records(caller: &Caller) -> Api<'_> {

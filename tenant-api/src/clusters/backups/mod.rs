@@ -66,7 +66,7 @@ fn no_archive(cluster: &Cluster) -> Problem {
     Problem::conflict(format!("cluster {:?} has no backups, because the service has no archive; ask the operator to set one up", cluster.name()))
 }
 
-fn require_not_deleting(cluster: &Cluster) -> Result<(), Problem> {
+pub(crate) fn require_not_deleting(cluster: &Cluster) -> Result<(), Problem> {
     if cluster.is_deleting() { Err(Problem::conflict(format!("cluster {:?} is being deleted", cluster.name()))) } else { Ok(()) }
 }
 
