@@ -193,7 +193,7 @@ pub async fn try_token(app: &App, caller: &Caller, name: &str, text: &str) -> Re
     let settings = settings_of(app, caller.id()).await?.spec;
     let provider = find(&settings, name)?;
     let verified = match Token::parse(trim(text)) {
-        Ok(token) => oidc::verify(app, caller.id(), provider, &token, Purpose::Bearer).await,
+        Ok(token) => oidc::verify(app, caller.id(), provider, &token, None, Purpose::Bearer).await,
         Err(refusal) => Err(Failure::Refused(refusal)),
     };
     let (rule, message) = match verified {

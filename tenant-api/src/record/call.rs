@@ -31,6 +31,7 @@ pub(super) struct Origin<'a> {
     pub user_agent: &'a str,
 }
 
+#[derive(Default)]
 pub(super) struct Call {
     /// Empty while no existing account is known. Such a call is in no account's log.
     pub account: String,
@@ -61,21 +62,7 @@ impl Call {
         entry.request_uri = cleaned(&format!("{}{}{query}", origin.path, if query.is_empty() { "" } else { "?" }), MAX_TEXT_CHARS);
         entry.source_ips = origin.address.iter().map(IpAddr::to_string).collect();
         entry.user_agent = cleaned(origin.user_agent, MAX_TEXT_CHARS);
-        Self {
-            account: String::new(),
-            key: String::new(),
-            target,
-            refusal: None,
-            changes: Map::new(),
-            order: None,
-            is_dry_run: false,
-            changed_access: false,
-            is_admitted_change: false,
-            is_repeated: false,
-            is_authenticated: false,
-            failure: "",
-            entry,
-        }
+        Self { target, entry, ..Self::default() }
     }
 
     pub fn identify(&mut self, account: &str, user: &str, groups: &[String], key: &str) {

@@ -16,10 +16,11 @@ const LOGINS: [&str; 2] = ["/sign-in", "/oauth/token"];
 const MAX_NAME_CHARS: usize = 253;
 
 /// Decides whether a request waits for its event.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Effect {
     /// Stores nothing.
     Read,
+    #[default]
     Change,
     /// A change that waits for its event, but also runs if that cannot be stored.
     Release,
@@ -27,7 +28,7 @@ pub(super) enum Effect {
     Revocation,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Target {
     pub verb: &'static str,
     pub object: ObjectRef,

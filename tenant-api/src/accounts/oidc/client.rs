@@ -15,7 +15,7 @@ use wheelhouse_runtime::egress::issuers::Discovery;
 use wheelhouse_tenant_types::oauth::challenge_of;
 use wheelhouse_tenant_types::url::with_query;
 
-use super::{Failure, refused, source, unavailable, user_info, verify_with};
+use super::{Failure, refused, source, unavailable, user_info, verify};
 use crate::draw::{random_bytes, sha256};
 use crate::problem::Problem;
 use crate::state::App;
@@ -131,11 +131,11 @@ impl<'a> Application<'a> {
         };
         // The access token is not used before the nonce is checked (RFC 9700, 4.5.3.2), or if its
         // type is unknown (RFC 6749, 7.1).
-        let mut verdict = judge(verify_with(app, self.account, self.provider, &token, None, purpose).await)?;
+        let mut verdict = judge(verify(app, self.account, self.provider, &token, None, purpose).await)?;
         let is_bearer = tokens.token_type.as_deref().is_none_or(|kind| kind.eq_ignore_ascii_case("bearer"));
         let user_info = user_info::read(app, self.account, self.provider, &token, tokens.access_token.as_deref().filter(|_| is_bearer)).await?;
         if user_info.is_some() {
-            verdict = judge(verify_with(app, self.account, self.provider, &token, user_info.as_ref(), purpose).await)?;
+            verdict = judge(verify(app, self.account, self.provider, &token, user_info.as_ref(), purpose).await)?;
         }
         Ok(Examined { token, user_info, verdict })
     }

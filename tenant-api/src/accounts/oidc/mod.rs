@@ -65,11 +65,7 @@ pub async fn providers_of(app: &App, account: &str) -> Result<Vec<Provider>, Pro
 }
 
 /// The user that `provider` vouches for with this token.
-pub async fn verify(app: &App, account: &str, provider: &Provider, token: &Token, purpose: Purpose<'_>) -> Result<User, Failure> {
-    verify_with(app, account, provider, token, None, purpose).await
-}
-
-async fn verify_with(
+pub async fn verify(
     app: &App,
     account: &str,
     provider: &Provider,

@@ -150,7 +150,7 @@ async fn exchange(app: &App, request: &TokenRequest) -> Result<Token, Problem> {
         oidc::refused(format!("the account does not exist, or has no provider {which}"))
     })?;
     let audience = app.oidc.audience(account)?;
-    let verified = oidc::verify(app, account, provider, &token, Purpose::Exchange { audience: &audience }).await;
+    let verified = oidc::verify(app, account, provider, &token, None, Purpose::Exchange { audience: &audience }).await;
     let user = verified.map_err(|failure| failure.into_problem(&provider.name))?;
     let login = Login { user: user.name, groups: user.groups, lifetime: EXCHANGE_LIFE, description: format!("CI login with {}", provider.name) };
     let made = log_in(app, account, &login, &mut Draw::fresh()).await?;
