@@ -63,7 +63,7 @@ fn view(view: &View<'_>) -> Markup {
         (warnings(&doubts))
         (trouble(view.problem, &["maxCredentialDays"]))
         div.columns.uneven {
-            section aria-labelledby="list-title" { h2 id="list-title" { "Users and groups" } (table(view)) }
+            (titled("list", "Users and groups", table(view)))
             @if view.is_owner && !view.settings.providers.is_empty() { (new_member(view)) }
         }
         (limit(view))

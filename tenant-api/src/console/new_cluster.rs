@@ -9,7 +9,7 @@ use wheelhouse_tenant_types::{Version, VersionState};
 
 use super::form::Submitted;
 use super::named_settings::{self, Typed};
-use super::parts::{Field, choice, error_of, field, hidden, replicas, trouble};
+use super::parts::{Field, choice, error_of, field, hidden, name_field, replicas, trouble};
 use super::session::Session;
 use crate::clusters::backups::deleted::addresses_of_namesake;
 use crate::problem::Problem;
@@ -38,15 +38,6 @@ pub struct NewCluster {
 const FIELDS: [&str; 7] = ["name", "replicas", "version", "allowedAddresses", "network.podCIDR", "network.serviceCIDR", "network.dns"];
 
 fn view(token: &str, offered: &[Version], fields: &NewCluster, problem: Option<&Problem>) -> Markup {
-    let name = Field {
-        name: "name",
-        label: "Name",
-        value: &fields.name,
-        required: true,
-        max: Some(63),
-        hint: "Lowercase letters, digits, hyphens and dots. You cannot change it later.",
-        ..Field::default()
-    };
     let hint = "IP addresses and CIDRs that may connect. If empty, all may, unless a deleted cluster of this name had a list.";
     let addresses = Field { name: "allowedAddresses", label: "Allowed addresses", value: &fields.addresses, hint, ..Field::default() };
     let network = |name, label, value, placeholder| Field { name, label, value, placeholder: Some(placeholder), ..Field::default() };
@@ -61,7 +52,7 @@ fn view(token: &str, offered: &[Version], fields: &NewCluster, problem: Option<&
         form.card.form method="post" action="/new-cluster" {
             (hidden(token))
             (trouble(problem, &FIELDS))
-            (field(&name, problem))
+            (name_field("Name", &fields.name, problem))
             (replicas(fields.replicas.parse().unwrap_or(DEFAULT_REPLICAS), problem))
             (choice("version", "Kubernetes version", &versions, version, problem))
             (field(&addresses, problem))

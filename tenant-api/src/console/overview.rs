@@ -128,10 +128,9 @@ async fn load(app: &App, caller: &Caller, cluster: &Cluster, with_warnings: bool
 
 fn health(cluster: &PublicCluster, contents: &Result<Contents, Problem>, groups: &[NodeGroup]) -> Markup {
     let issues = contents.as_ref().map(|contents| issues(cluster, contents, groups)).unwrap_or_default();
-    let has_lost_quorum = cluster.conditions.iter().any(|condition| condition.reason == "NoQuorum");
     let has_reason = |reason: &str| cluster.conditions.iter().any(|condition| condition.reason == reason);
     let (health, headline, detail) = match (cluster.state, contents, issues.first()) {
-        (ClusterState::Pending, ..) if has_lost_quorum => (Health::Failing, "Unavailable", cluster::summary(cluster)),
+        (ClusterState::Pending, ..) if has_reason("NoQuorum") => (Health::Failing, "Unavailable", cluster::summary(cluster)),
         (ClusterState::Pending, ..) if has_reason("RestoreFailed") => (Health::Failing, "Restore failed", cluster::summary(cluster)),
         (ClusterState::Pending, ..) if has_reason("Restoring") => (Health::Waiting, "Restoring", cluster::summary(cluster)),
         (ClusterState::Pending, ..) => (Health::Waiting, "Not ready yet", cluster::summary(cluster)),

@@ -267,6 +267,12 @@ pub fn card(id: &str, title: &str, body: Markup) -> Markup {
     html! { section.card.form aria-labelledby={ (id) "-title" } { h2 id={ (id) "-title" } { (title) } (body) } }
 }
 
+/// The name of a new cluster.
+pub fn name_field(label: &str, value: &str, problem: Option<&Problem>) -> Markup {
+    let hint = "Lowercase letters, digits, hyphens and dots. You cannot change it later.";
+    field(&Field { name: "name", label, value, hint, required: true, max: Some(63), ..Field::default() }, problem)
+}
+
 /// The description of a new credential.
 pub fn description_field(value: &str, example: &str, problem: Option<&Problem>) -> Markup {
     field(&Field { name: "description", label: "Description", value, max: Some(256), placeholder: Some(example), ..Field::default() }, problem)

@@ -12,7 +12,7 @@ use crate::clusters::{Create, Extras, PublicCluster};
 use crate::console::form::Submitted;
 use crate::console::frame::ClusterPage;
 use crate::console::named_settings::{self, Typed};
-use crate::console::parts::{Field, field, hidden, trouble};
+use crate::console::parts::{hidden, name_field, trouble};
 use crate::console::session::Session;
 use crate::console::sign_in::Nothing;
 use crate::problem::Problem;
@@ -30,15 +30,13 @@ pub struct Fields {
 }
 
 fn view(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fields, problem: Option<&Problem>) -> Markup {
-    let hint = "Lowercase letters, digits, hyphens and dots. You cannot change it later.";
-    let name = Field { name: "name", label: "Name of the clone", value: &fields.name, hint, required: true, max: Some(63), ..Field::default() };
     html! {
         form.card.form method="post" action={ "/clusters/" (cluster.name) "/clone" } {
             h2 { "Clone " (cluster.name) }
             p { "The clone gets its own keys, and none of this cluster's nodes, volumes or credentials. It is held until you release it." }
             (hidden(token))
             (trouble(problem, &["name", "from.at"]))
-            (field(&name, problem))
+            (name_field("Name of the clone", &fields.name, problem))
             (picker.view("from.at", &fields.at, &fields.choice, problem))
             p.hint { "Leave both empty to clone the latest state." }
             (named_settings::for_new_cluster(&fields.settings, problem))

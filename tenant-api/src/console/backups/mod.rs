@@ -15,6 +15,7 @@ use maud::{Markup, html};
 use wheelhouse_base::{Point, Revision};
 use wheelhouse_kinds::fleet::cluster::backup::RestorePhase;
 use wheelhouse_kinds::fleet::{Role, conditions};
+use wheelhouse_kinds::time::micro_time;
 
 use self::moment::Picker;
 use super::cluster_list::Done;
@@ -54,9 +55,7 @@ fn view(cluster: &PublicCluster, status: &Result<BackupStatus, Problem>, is_admi
     html! {
         div id="restore" role="status" { (progress(cluster)) }
         div id="backups" data-refresh="10" {
-            (titled("archive", "Archive", html! {
-                (archive(cluster, status.as_ref().ok()))
-            }))
+            (titled("archive", "Archive", archive(cluster, status.as_ref().ok())))
             (titled("periods", "Periods that can be restored", html! {
                 @match status {
                     Ok(status) => (periods(status)),
@@ -116,7 +115,7 @@ fn periods(status: &BackupStatus) -> Markup {
 }
 
 fn point(point: Point) -> Markup {
-    revision_at(point.revision, moment::instant(point.time))
+    revision_at(point.revision, micro_time(point.time).0)
 }
 
 fn revision_at(revision: Revision, at: jiff::Timestamp) -> Markup {

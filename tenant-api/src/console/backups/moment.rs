@@ -8,6 +8,7 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_base::{Moment, Span, Timestamp};
 use wheelhouse_kinds::fleet::Cluster;
+use wheelhouse_kinds::time::micro_time;
 use wheelhouse_tenant_types::parse;
 
 use crate::auth::Caller;
@@ -37,7 +38,7 @@ impl Choice {
             (value, "") | ("", value) => value,
             _ => return Err(Problem::invalid(field, "must be empty if you pick a date and time")),
         };
-        let moment = parse::moment(value, instant(now), || self.zone()).map_err(|error| {
+        let moment = parse::moment(value, micro_time(now).0, || self.zone()).map_err(|error| {
             // The field's hint already lists the forms.
             Problem::invalid(field, if error == parse::MOMENT_HELP { "must be a time, an age, a revision or `latest`" } else { &error })
         })?;
@@ -117,11 +118,6 @@ impl Picker {
 pub fn whole_seconds(span: &Span) -> [jiff::Timestamp; 2] {
     let from = span.from.time.as_micros().saturating_add(999_999) / 1_000_000;
     [from, span.to.time.as_secs().max(from)].map(seconds)
-}
-
-/// `time` for [`exact_time`].
-pub fn instant(time: Timestamp) -> jiff::Timestamp {
-    jiff::Timestamp::from_microsecond(time.as_micros()).unwrap_or_default()
 }
 
 fn seconds(since_epoch: i64) -> jiff::Timestamp {
