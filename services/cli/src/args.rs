@@ -295,11 +295,7 @@ pub enum Cluster {
         cidr: String,
     },
     /// Stop a cluster's control plane and keep its data. The machines of its node groups stop too, with their pods.
-    Suspend {
-        /// Name of the cluster.
-        #[arg(value_name = "CLUSTER")]
-        name: String,
-    },
+    Suspend(ClusterName),
     /// Start the control plane of a suspended cluster, and the machines of its node groups.
     Resume {
         /// Name of the cluster.
@@ -321,11 +317,7 @@ pub enum Cluster {
         warnings: bool,
     },
     /// Print Helm values with which kube-prometheus-stack monitors the control plane.
-    Monitoring {
-        /// Name of the cluster.
-        #[arg(value_name = "CLUSTER")]
-        name: String,
-    },
+    Monitoring(ClusterName),
     /// Search or follow a cluster's audit log: who did what.
     #[command(after_help = crate::moment::HELP)]
     Audit(Box<crate::commands::audit::OfCluster>),
@@ -368,11 +360,7 @@ pub enum Cluster {
     /// Show or set the addresses that may connect to a cluster.
     Allow(cluster_access::Allow),
     /// Show the build of each node's agent.
-    Agents {
-        /// Name of the cluster.
-        #[arg(value_name = "CLUSTER")]
-        name: String,
-    },
+    Agents(ClusterName),
     /// Show a cluster's settings, or change them by name.
     Settings(crate::commands::cluster_settings::Options),
     /// Serve the cluster's etcd API (read-only) on a local port, for etcdctl.
@@ -389,6 +377,13 @@ pub enum Cluster {
     },
     #[command(flatten)]
     Backup(backup::args::Command),
+}
+
+#[derive(Debug, clap::Args)]
+pub struct ClusterName {
+    /// Name of the cluster.
+    #[arg(value_name = "CLUSTER")]
+    pub name: String,
 }
 
 #[derive(Clone, Copy, Debug, clap::Args)]

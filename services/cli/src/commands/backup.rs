@@ -14,7 +14,7 @@ use self::args::Command;
 pub use self::restore::{activity, load_advice};
 use super::cluster::show;
 use crate::api::{Api, Reply};
-use crate::args::Output;
+use crate::args::{ClusterName, Output};
 use crate::error::CliError;
 use crate::moment::{describe, describe_point};
 use crate::output::{self, printable, printable_lines};
@@ -27,7 +27,7 @@ const SPAN_COLUMNS: [output::Column<Span>; 3] = [
 
 pub async fn run(api: &Api, output: Output, command: Command) -> Result<(), CliError> {
     match command {
-        Command::Backups { name } => return list(api, output, &name).await,
+        Command::Backups(ClusterName { name }) => return list(api, output, &name).await,
         Command::Restore(args) if args.namespace.is_some() || !args.kinds.is_empty() || args.request.is_some() => {
             return objects::run(api, output, args).await;
         }
@@ -35,15 +35,15 @@ pub async fn run(api: &Api, output: Output, command: Command) -> Result<(), CliE
         Command::Export(args) => return export::run(api, output, args).await,
         Command::Diff(args) => return diff::run(api, output, args).await,
         Command::Undelete(args) => return deleted::undelete(api, output, args).await,
-        Command::Release { name } => {
+        Command::Release(ClusterName { name }) => {
             let cluster = api.release(&name).await?;
             output::result(output, &cluster, &format!("Cluster {name} is released."));
         }
-        Command::Protect { name } => {
+        Command::Protect(ClusterName { name }) => {
             let cluster = api.patch_cluster(&name, &ClusterPatch { deletion_protection: Some(true), ..ClusterPatch::default() }).await?;
             output::result(output, &cluster, &format!("Cluster {name} is protected from deletion."));
         }
-        Command::Unprotect { name } => {
+        Command::Unprotect(ClusterName { name }) => {
             let cluster = api.patch_cluster(&name, &ClusterPatch { deletion_protection: Some(false), ..ClusterPatch::default() }).await?;
             output::result(output, &cluster, &format!("Cluster {name} can be deleted."));
         }

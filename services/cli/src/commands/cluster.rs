@@ -13,7 +13,7 @@ use wheelhouse_tenant_client::types::{
 };
 
 use crate::api::{self, Api, Reply};
-use crate::args::{Cluster, Connection, Output};
+use crate::args::{Cluster, ClusterName, Connection, Output};
 use crate::commands::{backup, cluster_access, etcd, events, token, upgrade};
 use crate::error::CliError;
 use crate::kubeconfig;
@@ -54,7 +54,7 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
         Cluster::AuditPolicy(options) => super::audit_policy::run(&api, output, options).await?,
         Cluster::Issuer(options) => cluster_access::issuer(&api, output, options).await?,
         Cluster::Allow(options) => cluster_access::allow(&api, output, options).await?,
-        Cluster::Agents { name } => super::agents::show(&api, output, &name).await?,
+        Cluster::Agents(ClusterName { name }) => super::agents::show(&api, output, &name).await?,
         Cluster::Settings(options) => super::cluster_settings::run(&api, output, options).await?,
         Cluster::Create { name, replicas, version, from, pod_cidr, service_cidr, dns, allow, deletion_protection, set, wait } => {
             let pod_cidr: Vec<String> = pod_cidr.iter().map(|text| range("--pod-cidr", text, parse::pod_cidr)).collect::<Result<_, _>>()?;
@@ -139,7 +139,7 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
             let cluster = api.patch_cluster(&name, &patch.map_err(|rule| CliError::Failed(format!("{cidr:?} {rule}")))?).await?;
             output::result(output, &cluster, &format!("Cluster {name} has the pod ranges {}.", pod_cidrs(&cluster)));
         }
-        Cluster::Suspend { name } => {
+        Cluster::Suspend(ClusterName { name }) => {
             show(output, &api.patch_cluster(&name, &ClusterPatch { suspended: Some(true), ..ClusterPatch::default() }).await?)
         }
         Cluster::Resume { name, wait } => {
@@ -149,7 +149,7 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
             }
             show(output, &cluster);
         }
-        Cluster::Monitoring { name } => super::monitoring::values(&api, output, &name).await?,
+        Cluster::Monitoring(ClusterName { name }) => super::monitoring::values(&api, output, &name).await?,
         Cluster::Events { name, namespace, warnings } => events::list(&api, output, &name, &namespace.unwrap_or_default(), warnings).await?,
         Cluster::Kubeconfig { name, exec, by_name, by_path, save, certificate: false, ttl: None, list: false, revoke: None } if exec || has_role => {
             let file = save.map(|file| file.map_or_else(kubeconfig::default_path, Ok)).transpose()?;

@@ -5,17 +5,13 @@ use std::time::Duration;
 use clap::builder::NonEmptyStringValueParser;
 use wheelhouse_base::Moment;
 
-use crate::args::{Wait, duration};
+use crate::args::{ClusterName, Wait, duration};
 use crate::moment;
 
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
     /// List the periods to which a cluster can be restored, and the lag of its archive.
-    Backups {
-        /// Name of the cluster.
-        #[arg(value_name = "CLUSTER")]
-        name: String,
-    },
+    Backups(ClusterName),
     /// Return a cluster, or some of its objects, to an earlier moment.
     #[command(after_help = moment::HELP)]
     Restore(Restore),
@@ -26,23 +22,11 @@ pub enum Command {
     #[command(after_help = moment::HELP)]
     Diff(Diff),
     /// Let a clone start its workloads and call its webhooks.
-    Release {
-        /// Name of the cluster.
-        #[arg(value_name = "CLUSTER")]
-        name: String,
-    },
+    Release(ClusterName),
     /// Refuse the deletion of a cluster and of its account.
-    Protect {
-        /// Name of the cluster.
-        #[arg(value_name = "CLUSTER")]
-        name: String,
-    },
+    Protect(ClusterName),
     /// Turn a cluster's deletion protection off.
-    Unprotect {
-        /// Name of the cluster.
-        #[arg(value_name = "CLUSTER")]
-        name: String,
-    },
+    Unprotect(ClusterName),
     /// Bring back a cluster that was deleted in the last 7 days.
     Undelete(Undelete),
 }
