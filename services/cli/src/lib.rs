@@ -19,6 +19,7 @@ mod messages;
 mod moment;
 mod output;
 mod profiles;
+mod retry;
 mod server_name;
 mod system;
 mod usage;

@@ -2,12 +2,14 @@
 
 use std::time::{Duration, Instant};
 
+use wheelhouse_tenant_client::ApiError;
 use wheelhouse_tenant_client::types::{AgentState, AgentUpgradeRequest, Agents, NodeAgent, UpgradePhase};
 
 use crate::api::{Api, Reply};
 use crate::args::Output;
 use crate::error::CliError;
 use crate::output::{self, Progress};
+use crate::retry;
 
 const COLUMNS: [output::Column<NodeAgent>; 5] = [
     ("NAME", |node| node.name.clone()),
@@ -38,14 +40,9 @@ pub async fn show(api: &Api, output: Output, cluster: &str) -> Result<(), CliErr
 
 pub async fn upgrade(api: &Api, output: Output, cluster: &str, trial: Option<Duration>, limit: Duration) -> Result<(), CliError> {
     let seconds = trial.map(|trial| u32::try_from(trial.as_secs()).unwrap_or(u32::MAX));
-    let started = Instant::now();
+    let request = AgentUpgradeRequest::with_trial_seconds(seconds);
     // Busy hosts may still be hashing a new build. Repeating the order is safe.
-    while let Err(error) = api.upgrade_agents(cluster, &AgentUpgradeRequest::with_trial_seconds(seconds)).await {
-        if error.code() != 503 || started.elapsed() >= ORDER_TIMEOUT {
-            return Err(error.into());
-        }
-        tokio::time::sleep(Duration::from_secs(1)).await;
-    }
+    retry::within(ORDER_TIMEOUT, Duration::from_secs(1), || api.upgrade_agents(cluster, &request), |error: &ApiError| error.code() == 503).await?;
     let mut progress = Progress::default();
     let followed = follow(api, cluster, limit.saturating_add(trial.unwrap_or_default()), &mut progress).await;
     progress.finish(followed.is_ok());

@@ -1,9 +1,9 @@
 //! `wheelhouse cluster events`: reads the events from the cluster itself, as the caller.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::Value;
-use wheelhouse_client::{ListOptions, kubeconfig};
+use wheelhouse_client::{ClientError, ListOptions, kubeconfig};
 
 use super::cluster::{discard, issue};
 use super::token::kubeconfig::temporary;
@@ -11,6 +11,7 @@ use crate::api::Api;
 use crate::args::Output;
 use crate::error::CliError;
 use crate::output::{self, since, text};
+use crate::retry;
 
 /// Bounds the listing, and how long the kubeconfig stays valid if this process is killed before it revokes it.
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -60,13 +61,9 @@ pub async fn list(api: &Api, output: Output, cluster: &str, namespace: &str, onl
 async fn read(kubeconfig: &str, namespace: &str) -> Result<Vec<Value>, String> {
     let client = kubeconfig::client(kubeconfig).map_err(|error| error.to_string())?.patient(PATIENCE);
     let options = ListOptions { limit: PAGE_SIZE, ..ListOptions::default() };
-    let started = Instant::now();
-    loop {
-        match client.api("", "v1", "events", namespace).items::<Value>(&options).await {
-            Err(error) if error.code() == 401 && started.elapsed() < REPLICATION_LAG => tokio::time::sleep(RETRY_DELAY).await,
-            events => return events.map_err(|error| error.to_string()),
-        }
-    }
+    let events = client.api("", "v1", "events", namespace);
+    let listed = retry::within(REPLICATION_LAG, RETRY_DELAY, || events.items::<Value>(&options), |error: &ClientError| error.code() == 401).await;
+    listed.map_err(|error| error.to_string())
 }
 
 fn last_seen(event: &Value) -> Option<&str> {

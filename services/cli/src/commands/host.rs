@@ -14,6 +14,7 @@ use wheelhouse_kinds::fleet::annotations::EVACUATE;
 use crate::args::{Host, Output};
 use crate::error::CliError;
 use crate::output::{self, Progress, age};
+use crate::retry;
 use crate::system::System;
 
 /// Between two looks at a host that is evacuating.
@@ -146,13 +147,8 @@ fn ready(host: &Value) -> String {
 
 /// The previous command may have resized the system cluster, and a replica that leaves cuts its connections.
 async fn mark(client: &Client, name: &str, patch: Value) -> Result<(), CliError> {
-    let started = Instant::now();
-    loop {
-        match hosts(client).patch::<Value>(name, "", PatchKind::Merge, "", &patch).await.map_err(refused) {
-            Err(error) if error.may_pass() && started.elapsed() < MARK_PATIENCE => tokio::time::sleep(LOOK).await,
-            result => return result.map(drop),
-        }
-    }
+    let send = || async { hosts(client).patch::<Value>(name, "", PatchKind::Merge, "", &patch).await.map_err(refused) };
+    retry::within(MARK_PATIENCE, LOOK, send, CliError::may_pass).await.map(drop)
 }
 
 pub fn refused(error: ClientError) -> CliError {

@@ -15,6 +15,7 @@ use super::host::refused;
 use crate::args::{Output, Wait};
 use crate::error::CliError;
 use crate::output::{self, Progress};
+use crate::retry;
 use crate::system::System;
 
 const POLL: Duration = Duration::from_millis(250);
@@ -164,12 +165,8 @@ impl Rotation {
         let request = Request { id: Draw::fresh().id(10), action, keys, force };
         let secrets = self.client.api("", "v1", "secrets", SYSTEM_NAMESPACE);
         // The patch is idempotent, so it is repeated if its outcome is unknown.
-        while let Err(error) = secrets.patch::<Value>(&self.secret, "", PatchKind::Merge, "", &request.patch()).await.map_err(refused) {
-            if !error.may_pass() || self.started.elapsed() >= self.limit() {
-                return Err(error);
-            }
-            tokio::time::sleep(POLL).await;
-        }
+        let send = || async { secrets.patch::<Value>(&self.secret, "", PatchKind::Merge, "", &request.patch()).await.map_err(refused) };
+        retry::within(self.limit().saturating_sub(self.started.elapsed()), POLL, send, CliError::may_pass).await?;
         self.wait_until(|status| status.request == request.id).await
     }
 

@@ -25,7 +25,7 @@ use wheelhouse_tenant_client::{Config, Profile};
 
 use crate::api::Api;
 use crate::error::CliError;
-use crate::{output, profiles};
+use crate::{output, profiles, retry};
 
 use child::Children;
 pub use flags::Up;
@@ -114,14 +114,7 @@ async fn start(layout: &Layout, children: &mut Children) -> Result<(), CliError>
 
 /// The first host may still be starting: its refusals are waited out.
 async fn join(layout: &Layout, name: &str) -> Result<(), CliError> {
-    let started = Instant::now();
-    loop {
-        match layout.join(name).await {
-            Ok(()) => return Ok(()),
-            Err(error) if started.elapsed() > START_LIMIT => return Err(error),
-            Err(_) => tokio::time::sleep(LOOK).await,
-        }
-    }
+    retry::within(START_LIMIT, LOOK, || layout.join(name), |_| true).await
 }
 
 async fn wait_ready(layout: &Layout, ca: &str) -> Result<(), CliError> {

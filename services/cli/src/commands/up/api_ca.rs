@@ -3,7 +3,7 @@
 //! Members' profiles, CI jobs and the verifiers of the public issuer trust that CA, and must keep
 //! working after a recovery.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -15,6 +15,7 @@ use super::layout::Layout;
 use super::{LOOK, START_LIMIT};
 use crate::error::CliError;
 use crate::files::write_private;
+use crate::retry;
 
 const NAMESPACE: &str = "kube-system";
 const SECRET: &str = "wheelhouse-up-api-ca";
@@ -70,18 +71,13 @@ pub async fn recover(layout: &Layout) -> Result<(), CliError> {
 
 /// Waits for the system cluster, which refuses requests until it has loaded its backup.
 async fn fetch(system: &Client) -> Result<Option<Value>, CliError> {
-    let (secrets, started) = (system.api("", "v1", "secrets", NAMESPACE), Instant::now());
-    loop {
-        let cause = match timeout(REQUEST_TIMEOUT, secrets.find::<Value>(SECRET)).await {
-            Ok(Ok(found)) => return Ok(found),
-            Ok(Err(error)) => error.to_string(),
-            Err(error) => error.to_string(),
-        };
-        if started.elapsed() > START_LIMIT {
-            return Err(CliError::Failed(format!("failed to read the tenant API's CA from the recovered service: {cause}")));
-        }
-        sleep(LOOK).await;
-    }
+    let secrets = system.api("", "v1", "secrets", NAMESPACE);
+    let find = || async {
+        let response = timeout(REQUEST_TIMEOUT, secrets.find::<Value>(SECRET)).await;
+        response.map_err(|elapsed| elapsed.to_string()).and_then(|found| found.map_err(|error| error.to_string()))
+    };
+    let found = retry::within(START_LIMIT, LOOK, find, |_| true).await;
+    found.map_err(|cause| CliError::Failed(format!("failed to read the tenant API's CA from the recovered service: {cause}")))
 }
 
 fn system(layout: &Layout) -> Result<Client, CliError> {

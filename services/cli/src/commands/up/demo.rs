@@ -4,7 +4,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -20,7 +20,7 @@ use crate::api::Api;
 use crate::commands::login::account::account_of;
 use crate::commands::{cluster, node_group, signup};
 use crate::error::CliError;
-use crate::{output, profiles, server_name};
+use crate::{output, profiles, retry, server_name};
 
 /// The name of both the account and the cluster.
 const NAME: &str = "demo";
@@ -92,21 +92,18 @@ async fn add_node_and_pods(layout: &Layout, api: &Api, kubeconfig: &str) -> Resu
         return Ok(format!("Skipped the demo pods: {} not found. Try `kubectl create deployment web --image=nginx`.", archive.display()));
     }
     let client = kubeconfig::client(kubeconfig).map_err(|error| CliError::Failed(format!("the service returned an invalid kubeconfig: {error}")))?;
-    let started = Instant::now();
-    loop {
-        let problem = match deploy(&client).await {
+    let attempt = || async {
+        match deploy(&client).await {
             Ok(Some(address)) if group.desired != 0 => match tokio::time::timeout(REQUEST_TIMEOUT, get(address)).await {
-                Ok(Ok(())) => return Ok(format!("Deployment web answers at http://{address}/.")),
-                _ => format!("Service web does not answer at {address}"),
+                Ok(Ok(())) => Ok(format!("Deployment web answers at http://{address}/.")),
+                _ => Err(format!("Service web does not answer at {address}")),
             },
-            Ok(_) => return Ok("Deployment web has no replicas, no node or no node port.".to_owned()),
-            Err(error) => format!("cannot create Deployment web: {error}"),
-        };
-        if started.elapsed() > START_LIMIT {
-            return Err(CliError::Failed(format!("{problem}; see `wheelhouse cluster events {NAME} --warnings`")));
+            Ok(_) => Ok("Deployment web has no replicas, no node or no node port.".to_owned()),
+            Err(error) => Err(format!("cannot create Deployment web: {error}")),
         }
-        tokio::time::sleep(LOOK).await;
-    }
+    };
+    let outcome = retry::within(START_LIMIT, LOOK, attempt, |_| true).await;
+    outcome.map_err(|problem| CliError::Failed(format!("{problem}; see `wheelhouse cluster events {NAME} --warnings`")))
 }
 
 /// Creates the Deployment, its Service and the addresses for LoadBalancer Services.
