@@ -137,6 +137,11 @@ pub fn printable_lines(text: &str) -> String {
     text.replace(|c| c != '\n' && is_unprintable(c), " ")
 }
 
+/// `word` as one argument of a shell command.
+pub fn quoted(word: &str) -> String {
+    format!("'{}'", word.replace('\'', r"'\''"))
+}
+
 /// Writes text; a reader that closed the pipe (`| head`) is not an error.
 pub fn print_text(text: &str) {
     let _ = std::io::stdout().lock().write_all(text.as_bytes());

@@ -8,7 +8,7 @@ use wheelhouse_tenant_client::types::{Grant, IssuedCredential, IssuedCredentials
 use crate::api::{self, Api, Reply};
 use crate::args::{Connection, Output};
 use crate::error::CliError;
-use crate::output;
+use crate::output::{self, quoted};
 
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
@@ -217,10 +217,6 @@ fn report_gaps(found: &IssuedCredentials) {
 fn advise_audit(name: &str, is_user: bool) {
     output::hint("Their workloads keep running, and Secrets that they have read stay valid. To find their writes:");
     output::hint(&format!("  {}", audit_query(name, is_user)));
-}
-
-fn quoted(name: &str) -> String {
-    format!("'{}'", name.replace('\'', r"'\''"))
 }
 
 /// A shell command that selects the writes of a user, or of a group's users.

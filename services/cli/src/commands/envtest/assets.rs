@@ -9,6 +9,7 @@ use wheelhouse_pki::sha256_hex;
 
 use super::{Envtest, controllers, failed};
 use crate::error::CliError;
+use crate::output::quoted;
 
 /// Each set of options has its own folder, so suites with different ones can run side by side.
 pub fn write(options: &Envtest) -> Result<PathBuf, CliError> {
@@ -20,12 +21,12 @@ pub fn write(options: &Envtest) -> Result<PathBuf, CliError> {
     let mut words = vec![executable.display().to_string(), "envtest".to_owned()];
     words.extend([format!("--version={}", options.version), format!("--controllers={}", options.controllers)]);
     words.extend(options.plugins.flags());
-    let envtest = words.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" ");
+    let envtest = words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ");
 
     let root = cache()?.join("wheelhouse/envtest");
     let folder = root.join(format!("{}-{}", options.version, &sha256_hex(envtest.as_bytes())[..12]));
     let servers = ["etcd", "kube-apiserver"].map(|name| (name, format!("{envtest} --as {name} --")));
-    let kubectl = find_kubectl(&root).map(|path| ("kubectl", quote(&path.to_string_lossy())));
+    let kubectl = find_kubectl(&root).map(|path| ("kubectl", quoted(&path.to_string_lossy())));
     for (name, command) in servers.into_iter().chain(kubectl) {
         write_script(&folder, name, &command).map_err(|error| CliError::file(&folder.join(name), error))?;
     }
@@ -52,8 +53,4 @@ fn write_script(folder: &Path, name: &str, command: &str) -> io::Result<()> {
     let mut file = tempfile::Builder::new().permissions(fs::Permissions::from_mode(0o755)).tempfile_in(folder)?;
     writeln!(file, "#!/bin/sh\nexec {command} \"$@\"")?;
     Ok(file.into_temp_path().persist(folder.join(name))?)
-}
-
-fn quote(word: &str) -> String {
-    format!("'{}'", word.replace('\'', r"'\''"))
 }

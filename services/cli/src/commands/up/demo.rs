@@ -155,7 +155,7 @@ async fn get(address: SocketAddr) -> std::io::Result<()> {
 }
 
 fn print_next_steps(binaries: &Path, kubeconfig: &Path) {
-    let quote = |path: &Path| format!("'{}'", path.display().to_string().replace('\'', r"'\''"));
+    let quote = |path: &Path| output::quoted(&path.to_string_lossy());
     println!("\nCluster {NAME} is ready. In a second shell:\n");
     if !std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()).any(|folder| folder == binaries) {
         println!("  export PATH={}:\"$PATH\"", quote(binaries));
