@@ -100,7 +100,7 @@ pub fn list_shortened<T: Serialize>(output: Output, items: &[T], columns: &[Colu
 }
 
 /// `text` in at most `limit` printable characters, or `-` if it is empty.
-fn cell(text: &str, limit: usize) -> String {
+pub fn cell(text: &str, limit: usize) -> String {
     match text.chars().count() {
         0 => "-".to_owned(),
         length if length > limit => printable(text).chars().take(limit - 1).chain(['…']).collect(),
@@ -150,17 +150,14 @@ pub fn print_text(text: &str) {
 fn table(rows: &[Vec<String>]) -> String {
     let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
     let widths: Vec<usize> = (0..rows.first().map_or(0, Vec::len)).map(width).collect();
-    let mut text = String::new();
-    for row in rows {
-        let mut line = String::new();
-        for (cell, width) in row.iter().zip(&widths) {
-            line.push_str(cell);
-            line.extend(std::iter::repeat_n(' ', width + 3 - cell.chars().count()));
-        }
-        text.push_str(line.trim_end());
-        text.push('\n');
-    }
-    text
+    aligned(rows, &widths)
+}
+
+/// One line for each row. A cell that is wider than its column shifts the rest of its row.
+pub fn aligned(rows: &[Vec<String>], widths: &[usize]) -> String {
+    let pad = |(cell, width): (&String, &usize)| format!("{cell}{}", " ".repeat(width.saturating_sub(cell.chars().count())));
+    let line = |row: &Vec<String>| row.iter().zip(widths).map(pad).collect::<Vec<_>>().join("   ");
+    rows.iter().map(|row| line(row).trim_end().to_owned() + "\n").collect()
 }
 
 /// A cell: the field's text, or `-`.

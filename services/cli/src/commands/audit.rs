@@ -241,7 +241,7 @@ impl<'a> Printer<'a> {
     }
 
     fn table(&mut self, events: &[AuditEvent]) -> String {
-        let cell = |text: String| if text.is_empty() { "-".to_owned() } else { output::printable(&text) };
+        let cell = |text: String| output::cell(&text, usize::MAX);
         let mut rows: Vec<Vec<String>> = events.iter().map(|event| self.columns.iter().map(|(_, show)| cell(show(event))).collect()).collect();
         let is_first = self.count == 0;
         if is_first && !rows.is_empty() {
@@ -256,8 +256,7 @@ impl<'a> Printer<'a> {
                 *width = rows.iter().map(|row| row[index].chars().count().min(MAX_WIDTH)).fold(*width, usize::max);
             }
         }
-        let line = |row: &Vec<String>| row.iter().zip(&self.widths).map(|(cell, &width)| format!("{cell:width$}")).collect::<Vec<_>>().join("   ");
-        rows.iter().map(|row| line(row).trim_end().to_owned() + "\n").collect()
+        output::aligned(&rows, &self.widths)
     }
 
     fn end(&self) -> String {

@@ -52,14 +52,11 @@ pub async fn run(system: &System, output: Output, command: Host) -> Result<(), C
     }
 }
 
-/// What a column shows of a host.
-type Column = fn(&Value) -> String;
-
 async fn list(client: &Client, output: Output) -> Result<(), CliError> {
     let list: Value = hosts(client).list(&ListOptions::default()).await.map_err(refused)?;
     let mut items: Vec<Value> = list["items"].as_array().cloned().unwrap_or_default();
     let clusters = capacity::add(&mut items);
-    let columns: [(&str, Column); 7] = [
+    let columns: [output::Column; 7] = [
         ("NAME", |h| output::text(&h["metadata"], "name")),
         ("READY", |h| ready(h)),
         ("ZONE", |h| output::text(&h["spec"], "zone")),
