@@ -4,9 +4,7 @@
 use std::net::{IpAddr, Ipv4Addr};
 
 use wheelhouse_client::kubeconfig::Connection;
-use wheelhouse_tenant_client::types::NewKubeconfig;
 
-use crate::api::Reply;
 use crate::error::CliError;
 use crate::output;
 
@@ -33,8 +31,7 @@ impl Url {
 }
 
 /// Changes the URL of a kubeconfig that the tenant API issued, and prints what clients still need.
-pub fn apply(mut issued: Reply<NewKubeconfig>, url: Url) -> Result<Reply<NewKubeconfig>, CliError> {
-    let kubeconfig = &issued.kubeconfig;
+pub fn apply(kubeconfig: &str, url: Url) -> Result<String, CliError> {
     let invalid = |error| CliError::Failed(format!("the service returned an invalid kubeconfig: {error}"));
     let target = Connection::parse(kubeconfig).map_err(invalid)?.target;
     let (host, port) = target.address.rsplit_once(':').unwrap_or((&target.address, "443"));
@@ -42,15 +39,13 @@ pub fn apply(mut issued: Reply<NewKubeconfig>, url: Url) -> Result<Reply<NewKube
         output::hint(&advice);
     }
     let new = match url {
-        Url::AsIssued => return Ok(issued),
+        Url::AsIssued => return Ok(kubeconfig.to_owned()),
         Url::ByName => format!("https://{}:{port}", target.server_name),
         Url::ByPath => format!("https://{host}:{port}/clusters/{}", target.server_name.split('.').next().unwrap_or_default()),
     };
     // A URL may omit port 443.
     let old = Some(format!("https://{host}:{port}")).filter(|old| kubeconfig.contains(old)).unwrap_or_else(|| format!("https://{host}"));
-    issued.value.kubeconfig = kubeconfig.replace(&old, &new);
-    issued.json["kubeconfig"] = issued.kubeconfig.clone().into();
-    Ok(issued)
+    Ok(kubeconfig.replace(&old, &new))
 }
 
 /// `host` is the one in the issued kubeconfig's URL. The advice is a YAML comment, so that `> file 2>&1` still gives a valid kubeconfig.

@@ -166,8 +166,10 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
             } else if list {
                 output::list_shortened(output, &api.kubeconfigs(&name).await?, &CREDENTIAL_COLUMNS, "DESCRIPTION", "There are no kubeconfigs.");
             } else {
-                let kubeconfig = server_name::apply(issue(&api, &name, ttl).await?, Url::from_flags(by_name, by_path))?;
-                output::credential(output, &kubeconfig, &kubeconfig.kubeconfig);
+                let mut issued = issue(&api, &name, ttl).await?;
+                let kubeconfig = server_name::apply(&issued.kubeconfig, Url::from_flags(by_name, by_path))?;
+                issued.json["kubeconfig"] = json!(kubeconfig);
+                output::credential(output, &issued, &kubeconfig);
             }
         }
         Cluster::Etcd { name, listen, snapshots_for_all } => {
@@ -192,8 +194,8 @@ pub async fn issue(api: &Api, name: &str, ttl: Option<Duration>) -> Result<Reply
 async fn save_kubeconfig(api: &Api, output: Output, name: &str, ttl: Option<Duration>, url: Url, file: &Path) -> Result<(), CliError> {
     // The id keeps apart clusters of the same name in different accounts or services.
     let context = format!("wheelhouse-{name}-{}", api.cluster(name).await?.id);
-    let issued = server_name::apply(issue(api, name, ttl).await?, url)?;
-    if let Err(error) = kubeconfig::save(file, &context, &issued.kubeconfig) {
+    let issued = issue(api, name, ttl).await?;
+    if let Err(error) = kubeconfig::save(file, &context, &server_name::apply(&issued.kubeconfig, url)?) {
         discard(api, name, &issued).await;
         return Err(error);
     }

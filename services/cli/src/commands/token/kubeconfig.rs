@@ -4,11 +4,10 @@ use std::path::PathBuf;
 
 use serde_json::{Value, json};
 use wheelhouse_pki::{Credential, Kubeconfig};
-use wheelhouse_tenant_client::types::{self, NewKubeconfig};
-use wheelhouse_tenant_client::{Config, Overrides};
+use wheelhouse_tenant_client::{Config, Overrides, types};
 
 use super::API_VERSION;
-use crate::api::{Api, Reply};
+use crate::api::Api;
 use crate::args::{Connection, Output};
 use crate::error::CliError;
 use crate::server_name::Url;
@@ -26,9 +25,8 @@ pub async fn temporary(api: &Api, name: &str) -> Result<String, CliError> {
 pub async fn run(api: &Api, connection: &Connection, output: Output, name: &str, url: Url, file: Option<PathBuf>) -> Result<(), CliError> {
     let cluster = api.connection(name).await?.value;
     let context = format!("wheelhouse-{name}-{}", cluster.id);
-    let plain = NewKubeconfig { kubeconfig: render(name, cluster, String::new()), ..NewKubeconfig::default() };
-    let plain = server_name::apply(Reply { value: plain, json: Value::Null }, url)?;
-    let mut config: Value = serde_norway::from_str(&plain.kubeconfig).map_err(|error| CliError::Failed(format!("invalid kubeconfig: {error}")))?;
+    let plain = server_name::apply(&render(name, cluster, String::new()), url)?;
+    let mut config: Value = serde_norway::from_str(&plain).map_err(|error| CliError::Failed(format!("invalid kubeconfig: {error}")))?;
 
     let mut overrides = Overrides::from(connection);
     let saved = Config::load()?;

@@ -40,7 +40,7 @@ pub async fn run(layout: &Layout, config: &Config) -> Result<(), CliError> {
         api.create_cluster(&ClusterRequest { name: NAME.into(), ..ClusterRequest::default() }).await?;
     }
     cluster::ready(&api, NAME, START_LIMIT).await?;
-    let kubeconfig = server_name::apply(cluster::issue(&api, NAME, None).await?, server_name::Url::AsIssued)?.value.kubeconfig;
+    let kubeconfig = server_name::apply(&cluster::issue(&api, NAME, None).await?.kubeconfig, server_name::Url::AsIssued)?;
     let file = std::path::absolute(KUBECONFIG).map_err(|error| CliError::file(Path::new(KUBECONFIG), error))?;
     // The user may have saved other clusters in this file.
     crate::kubeconfig::save(&file, NAME, &kubeconfig)?;
