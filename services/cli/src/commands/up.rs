@@ -83,31 +83,26 @@ async fn serve(layout: &Layout, children: &mut Children, with_demo: bool) -> Res
 }
 
 async fn start(layout: &Layout, children: &mut Children) -> Result<(), CliError> {
-    children.add("host-a", layout.host_command("host-a"));
-    children.start("host-a")?;
+    children.launch("host-a", layout.host_command("host-a"))?;
     let names: Vec<String> = layout.host_names().skip(1).collect();
     for name in &names {
         if !layout.is_joined(name) {
             children.during_start(join(layout, name)).await?;
         }
-        children.add(name, layout.host_command(name));
-        children.start(name)?;
+        children.launch(name, layout.host_command(name))?;
     }
-    children.add_server("endpoint", layout.endpoint_command())?;
-    children.start("endpoint")?;
+    children.launch_server("endpoint", layout.endpoint_command())?;
     // A rehearsal gets another CA, because profiles find their service by it.
     if layout.has_taken_over() {
         children.during_start(api_ca::recover(layout)).await?;
     }
     layout.issue_api_certificate()?;
-    children.add_server("api", layout.api_command())?;
-    children.start("api")?;
+    children.launch_server("api", layout.api_command())?;
     if let Ok(nodes) = layout.nodes_command() {
         if let Err(error) = images::install(&layout.binaries().join("../share/wheelhouse/images"), &layout.images()) {
             eprintln!("warning: cannot copy the packaged images to {}: {error}", layout.images().display());
         }
-        children.add("nodes", nodes);
-        children.start("nodes")?;
+        children.launch("nodes", nodes)?;
     }
     Ok(())
 }

@@ -26,6 +26,7 @@ pub struct Invocation {
     pub arguments: Vec<String>,
 }
 
+#[derive(Default)]
 pub struct Children {
     logs: PathBuf,
     /// The directory of the pid files.
@@ -43,31 +44,22 @@ pub struct Children {
 
 impl Children {
     pub fn new(logs: PathBuf, run: PathBuf, spare_hosts: usize, environment: Vec<(&'static str, String)>) -> Self {
-        Self {
-            logs,
-            run,
-            spare_hosts,
-            environment,
-            failed_hosts: BTreeSet::new(),
-            invocations: BTreeMap::new(),
-            keepers: BTreeMap::new(),
-            running: BTreeMap::new(),
-        }
+        Self { logs, run, spare_hosts, environment, ..Self::default() }
     }
 
-    pub fn add(&mut self, name: &str, invocation: Invocation) {
+    pub fn launch(&mut self, name: &str, invocation: Invocation) -> Result<(), CliError> {
         self.invocations.insert(name.to_owned(), invocation);
+        self.start(name)
     }
 
-    /// Adds a process that passes its listening sockets on to its successor.
-    pub fn add_server(&mut self, name: &str, invocation: Invocation) -> Result<(), CliError> {
+    /// Launches a process that passes its listening sockets on to its successor.
+    pub fn launch_server(&mut self, name: &str, invocation: Invocation) -> Result<(), CliError> {
         self.keepers.insert(name.to_owned(), Keeper::new().map_err(|error| CliError::file(&invocation.program, error))?);
-        self.add(name, invocation);
-        Ok(())
+        self.launch(name, invocation)
     }
 
-    /// Starts a process that was added; its output goes to its log.
-    pub fn start(&mut self, name: &str) -> Result<(), CliError> {
+    /// Starts a process from its stored invocation; its output goes to its log.
+    fn start(&mut self, name: &str) -> Result<(), CliError> {
         let invocation = &self.invocations[name];
         let log = open_log(&self.logs, name)?;
         let errors = log.try_clone().map_err(|error| CliError::file(&self.logs, error))?;
