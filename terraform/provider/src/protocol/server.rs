@@ -80,16 +80,11 @@ impl Server {
     }
 
     /// A configuration against its schema, and what its owner knows beyond that.
-    fn check(schema: &Schema, config: Option<&pb::DynamicValue>, further: impl Fn(&Value) -> Vec<Diagnostic>) -> Vec<pb::Diagnostic> {
-        let found = value(config).map(|config| {
-            let mut found = validate::config(schema, &config);
-            // A value that is wrong by itself would be told twice.
-            if found.is_empty() {
-                found = further(&config);
-            }
-            found
-        });
-        diagnostics(found.unwrap_or_else(|error| vec![error]))
+    fn check(schema: &Schema, config: Option<&pb::DynamicValue>, further: impl Fn(&Value) -> Vec<Diagnostic>) -> Result<Vec<Diagnostic>, Diagnostic> {
+        let config = value(config)?;
+        let found = validate::config(schema, &config);
+        // A value that is wrong by itself would be told twice.
+        Ok(if found.is_empty() { further(&config) } else { found })
     }
 
     fn upgraded(&self, request: &pb::upgrade_resource_state::Request) -> Result<Value, Diagnostic> {
@@ -197,6 +192,11 @@ fn told(cx: Context, outcome: Vec<Diagnostic>) -> Vec<Diagnostic> {
     all
 }
 
+/// What a step has found, or the error that kept it from running.
+fn reported(found: Result<Vec<Diagnostic>, Diagnostic>) -> Vec<pb::Diagnostic> {
+    diagnostics(found.unwrap_or_else(|error| vec![error]))
+}
+
 fn value(value: Option<&pb::DynamicValue>) -> Result<Value, Diagnostic> {
     decode(value).map_err(|error| undecodable(&error))
 }
@@ -256,7 +256,7 @@ impl Provider for Server {
         request: Request<pb::validate_provider_config::Request>,
     ) -> Answer<pb::validate_provider_config::Response> {
         let found = Self::check(&self.settings, request.get_ref().config.as_ref(), |_| Vec::new());
-        Ok(Response::new(pb::validate_provider_config::Response { diagnostics: found }))
+        Ok(Response::new(pb::validate_provider_config::Response { diagnostics: reported(found) }))
     }
 
     async fn validate_resource_config(
@@ -264,11 +264,9 @@ impl Provider for Server {
         request: Request<pb::validate_resource_config::Request>,
     ) -> Answer<pb::validate_resource_config::Response> {
         let request = request.get_ref();
-        let found = match self.resource(&request.type_name) {
-            Ok(entry) => Self::check(&entry.schema, request.config.as_ref(), |config| entry.steps.validate(config)),
-            Err(error) => vec![diagnostic(error)],
-        };
-        Ok(Response::new(pb::validate_resource_config::Response { diagnostics: found }))
+        let entry = self.resource(&request.type_name);
+        let found = entry.and_then(|entry| Self::check(&entry.schema, request.config.as_ref(), |config| entry.steps.validate(config)));
+        Ok(Response::new(pb::validate_resource_config::Response { diagnostics: reported(found) }))
     }
 
     async fn validate_data_resource_config(
@@ -276,11 +274,8 @@ impl Provider for Server {
         request: Request<pb::validate_data_resource_config::Request>,
     ) -> Answer<pb::validate_data_resource_config::Response> {
         let request = request.get_ref();
-        let found = match self.data_source(&request.type_name) {
-            Ok(entry) => Self::check(&entry.schema, request.config.as_ref(), |_| Vec::new()),
-            Err(error) => vec![diagnostic(error)],
-        };
-        Ok(Response::new(pb::validate_data_resource_config::Response { diagnostics: found }))
+        let found = self.data_source(&request.type_name).and_then(|entry| Self::check(&entry.schema, request.config.as_ref(), |_| Vec::new()));
+        Ok(Response::new(pb::validate_data_resource_config::Response { diagnostics: reported(found) }))
     }
 
     async fn validate_ephemeral_resource_config(
@@ -288,11 +283,8 @@ impl Provider for Server {
         request: Request<pb::validate_ephemeral_resource_config::Request>,
     ) -> Answer<pb::validate_ephemeral_resource_config::Response> {
         let request = request.get_ref();
-        let found = match self.ephemeral(&request.type_name) {
-            Ok(entry) => Self::check(&entry.schema, request.config.as_ref(), |_| Vec::new()),
-            Err(error) => vec![diagnostic(error)],
-        };
-        Ok(Response::new(pb::validate_ephemeral_resource_config::Response { diagnostics: found }))
+        let found = self.ephemeral(&request.type_name).and_then(|entry| Self::check(&entry.schema, request.config.as_ref(), |_| Vec::new()));
+        Ok(Response::new(pb::validate_ephemeral_resource_config::Response { diagnostics: reported(found) }))
     }
 
     async fn configure_provider(&self, request: Request<pb::configure_provider::Request>) -> Answer<pb::configure_provider::Response> {
@@ -399,11 +391,9 @@ impl Provider for Server {
         request: Request<pb::validate_list_resource_config::Request>,
     ) -> Answer<pb::validate_list_resource_config::Response> {
         let request = request.get_ref();
-        let found = match self.resource(&request.type_name) {
-            Ok(entry) => Self::check(&entry.steps.identity().list_schema(), request.config.as_ref(), |_| Vec::new()),
-            Err(error) => vec![diagnostic(error)],
-        };
-        Ok(Response::new(pb::validate_list_resource_config::Response { diagnostics: found }))
+        let entry = self.resource(&request.type_name);
+        let found = entry.and_then(|entry| Self::check(&entry.steps.identity().list_schema(), request.config.as_ref(), |_| Vec::new()));
+        Ok(Response::new(pb::validate_list_resource_config::Response { diagnostics: reported(found) }))
     }
 
     type ListResourceStream = BoxStream<'static, Result<pb::list_resource::Event, Status>>;
@@ -457,8 +447,8 @@ impl Provider for Server {
         &self,
         request: Request<pb::close_ephemeral_resource::Request>,
     ) -> Answer<pb::close_ephemeral_resource::Response> {
-        let found = self.closed(request.get_ref()).await.unwrap_or_else(|error| vec![error]);
-        Ok(Response::new(pb::close_ephemeral_resource::Response { diagnostics: diagnostics(found) }))
+        let found = self.closed(request.get_ref()).await;
+        Ok(Response::new(pb::close_ephemeral_resource::Response { diagnostics: reported(found) }))
     }
 
     async fn get_functions(&self, _: Request<pb::get_functions::Request>) -> Answer<pb::get_functions::Response> {
