@@ -181,6 +181,11 @@ impl Clock {
     }
 }
 
+/// [`explain`] for an error that the attribute `name` has caused.
+pub(crate) fn explain_at(cx: &Context, name: &str, summary: &str, error: CallError) -> Vec<Diagnostic> {
+    explain(cx, summary, error).into_iter().map(|diagnostic| diagnostic.at(Path::attribute(name))).collect()
+}
+
 /// What a person is told. `summary` says what did not happen, e.g. `Failed to create cluster demo`.
 pub fn explain(cx: &Context, summary: &str, error: CallError) -> Vec<Diagnostic> {
     let error = match error {

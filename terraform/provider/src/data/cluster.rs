@@ -3,9 +3,9 @@
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
-use crate::framework::{Attribute, Context, DataSource, Failure, Kind, Path, Schema};
+use crate::framework::{Attribute, Context, DataSource, Failure, Kind, Schema};
 use crate::resources::cluster::{CLUSTER_NAME, Cluster, Network, network};
-use crate::service::{SHORT, explain, patiently};
+use crate::service::{SHORT, explain_at, patiently};
 
 pub struct ClusterData;
 
@@ -52,11 +52,8 @@ impl DataSource for ClusterData {
     }
 
     async fn read(cx: &Context, wanted: Looked) -> Result<Looked, Failure<Looked>> {
-        let answer = patiently(cx, SHORT, || cx.api.cluster(&wanted.name)).await.map_err(|error| {
-            let mut told = explain(cx, &format!("Failed to read cluster {}", wanted.name), error);
-            told.iter_mut().for_each(|diagnostic| diagnostic.path = Path::attribute("name"));
-            told
-        })?;
+        let answer = patiently(cx, SHORT, || cx.api.cluster(&wanted.name)).await;
+        let answer = answer.map_err(|error| explain_at(cx, "name", &format!("Failed to read cluster {}", wanted.name), error))?;
         let cluster = Cluster { name: wanted.name, ..Cluster::default() }.seen(&answer);
         Ok(Looked {
             name: cluster.name,

@@ -7,9 +7,9 @@ use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use wheelhouse_pki::Credential;
 
-use crate::framework::{Attribute, Check, Context, Ephemeral, Failure, Opened, Path, Schema};
+use crate::framework::{Attribute, Check, Context, Ephemeral, Failure, Opened, Schema};
 use crate::resources::cluster::{CLUSTER_NAME, Cluster, issue, revoke};
-use crate::service::{self, CallError, SHORT, explain, patiently};
+use crate::service::{self, CallError, SHORT, explain_at, patiently};
 
 /// Of a credential, as the tenant API has them; one run of Terraform does not take longer than a day.
 const LIFE: (Duration, Duration) = (Duration::from_secs(60), Duration::from_secs(24 * 3600));
@@ -86,11 +86,7 @@ impl Ephemeral for KubeconfigEphemeral {
 
     async fn open(cx: &Context, wanted: Kubeconfig) -> Result<Opened<Kubeconfig>, Failure<Kubeconfig>> {
         let ttl = wanted.ttl.unwrap_or_else(|| DEFAULT_LIFE.to_owned());
-        let told = |error| {
-            let mut told = explain(cx, &format!("Failed to issue a kubeconfig for cluster {}", wanted.cluster), error);
-            told.iter_mut().for_each(|diagnostic| diagnostic.path = Path::attribute("cluster"));
-            told
-        };
+        let told = |error| explain_at(cx, "cluster", &format!("Failed to issue a kubeconfig for cluster {}", wanted.cluster), error);
         let answer = service::cluster(cx, &wanted.cluster).await.map_err(told)?;
         service::running(&answer).map_err(told)?;
         let cluster = Cluster { kubeconfig_ttl: Some(ttl.clone()), ..Cluster::default() }.seen(&answer);

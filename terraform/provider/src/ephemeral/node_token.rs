@@ -4,9 +4,9 @@
 
 use async_trait::async_trait;
 
-use crate::framework::{Context, Ephemeral, Failure, Opened, Path, Schema};
+use crate::framework::{Context, Ephemeral, Failure, Opened, Schema};
 use crate::resources::node_token::{NodeToken, attributes, create};
-use crate::service::{self, explain};
+use crate::service::{self, explain_at};
 
 /// Machines join within minutes of the run that asked for them.
 const DEFAULT_LIFE: &str = "1h";
@@ -26,11 +26,7 @@ impl Ephemeral for NodeTokenEphemeral {
     }
 
     async fn open(cx: &Context, wanted: NodeToken) -> Result<Opened<NodeToken>, Failure<NodeToken>> {
-        let told = |error| {
-            let mut told = explain(cx, &format!("Failed to create a node token for cluster {}", wanted.cluster), error);
-            told.iter_mut().for_each(|diagnostic| diagnostic.path = Path::attribute("cluster"));
-            told
-        };
+        let told = |error| explain_at(cx, "cluster", &format!("Failed to create a node token for cluster {}", wanted.cluster), error);
         let found = service::cluster(cx, &wanted.cluster).await.map_err(told)?;
         let ttl = wanted.ttl.clone().unwrap_or_else(|| DEFAULT_LIFE.to_owned());
         let description = wanted.description.clone().or_else(|| Some(String::new()));

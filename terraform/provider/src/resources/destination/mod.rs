@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use serde_json::{Value as Json, json};
 use wheelhouse_tenant_client::types::{Destination, DestinationRequest};
 
-use super::identity_provider::state::{from_api, to_api};
+use super::identity_provider::state::{from_api, name_of, to_api};
 use crate::framework::{Attribute, Check, Context, Diagnostic, Failure, Kind, Path, Resource, Schema, Value};
 use crate::service::{self, LONG, explain, list, patiently, remove};
 
@@ -62,10 +62,6 @@ fn seen(known: Json, answer: &Destination) -> Json {
 
 async fn find(cx: &Context, name: &str) -> Result<Option<Destination>, Vec<Diagnostic>> {
     service::find(cx, || cx.api.destination(name)).await.map_err(|error| explain(cx, &format!("Failed to read destination {name}"), error))
-}
-
-fn name_of(state: &Json) -> &str {
-    state["name"].as_str().unwrap_or_default()
 }
 
 #[async_trait]

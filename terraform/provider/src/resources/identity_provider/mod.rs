@@ -42,10 +42,6 @@ fn issuer_of(state: &Value) -> Option<String> {
     })
 }
 
-fn name_of(state: &Json) -> &str {
-    state["name"].as_str().unwrap_or_default()
-}
-
 #[async_trait]
 impl Resource for IdentityProviderResource {
     const NAME: &'static str = "identity_provider";
@@ -99,7 +95,7 @@ impl Resource for IdentityProviderResource {
     }
 
     async fn read(cx: &Context, known: Json) -> Result<Option<Json>, Failure<Json>> {
-        Ok(find(cx, name_of(&known)).await?.map(|answer| state::seen(&known, &answer)))
+        Ok(find(cx, state::name_of(&known)).await?.map(|answer| state::seen(&known, &answer)))
     }
 
     async fn update(cx: &Context, prior: Json, wanted: Json) -> Result<Json, Failure<Json>> {
@@ -111,7 +107,7 @@ impl Resource for IdentityProviderResource {
     }
 
     async fn delete(cx: &Context, known: Json) -> Result<(), Failure<Json>> {
-        let name = name_of(&known);
+        let name = state::name_of(&known);
         Ok(remove(cx, LONG, &format!("Failed to delete identity provider {name}"), || cx.api.delete_identity_provider(name)).await?)
     }
 

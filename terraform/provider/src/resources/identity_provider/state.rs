@@ -78,6 +78,10 @@ pub fn seen(known: &Json, answer: &IdentityProvider) -> Json {
     with_computed(state, answer)
 }
 
+pub fn name_of(state: &Json) -> &str {
+    state["name"].as_str().unwrap_or_default()
+}
+
 pub fn key_set(text: &str) -> Option<Json> {
     serde_json::from_str::<Json>(parse::trim(text)).ok().filter(|set| set["keys"].is_array())
 }
