@@ -16,6 +16,7 @@ mod undo;
 mod writer;
 
 use std::collections::{BTreeSet, HashSet};
+use std::sync::atomic::AtomicU64;
 
 use bytes::Bytes;
 use futures::future::try_join_all;
@@ -26,7 +27,6 @@ use wheelhouse_base::{Moment, Point, Revision};
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::Snapshot;
 use wheelhouse_objects::reads::linearizable;
-use wheelhouse_objects::resource::Catalogue;
 
 use super::Request;
 use super::order::{self, Stage};
@@ -35,7 +35,6 @@ use super::state::{State, Stored};
 use super::types::Types;
 use crate::Reply;
 pub use writer::Registry;
-use writer::Writer;
 
 /// Writes in flight. They share Raft entries, and leave room for the cluster's other clients.
 const CONCURRENT_WRITES: usize = 16;
@@ -139,12 +138,13 @@ pub async fn restore(request: &Request<'_>) -> Answer<Reply> {
     let objects = order::sort(objects);
     let mut newer = if writes.is_some() { Vec::new() } else { created_since(&selection, &types_now, &then.snapshot, &now) };
     let mut restorer = Restorer {
-        writer: Writer::new(request, options.dry_run, now.revision()),
-        catalogue: request.catalogue,
+        request,
         undo: &undo,
         claims,
         replace: options.replace,
+        dry_run: options.dry_run,
         began: now.revision(),
+        revision: AtomicU64::new(now.revision()),
         types: types_now.with_definitions(&then.snapshot),
         pending: objects.iter().map(|(_, object)| object.record.key.clone()).collect(),
         assumed: HashSet::new(),
@@ -204,15 +204,16 @@ fn missing_containers(objects: &[Stored], then: &State, now: &Snapshot) -> Vec<S
 
 /// One restore in progress.
 struct Restorer<'a> {
-    writer: Writer<'a>,
-    /// Of the present.
-    catalogue: &'a Catalogue,
+    request: &'a Request<'a>,
     /// Empty unless one request is undone.
     undo: &'a undo::Plan,
     claims: data::Claims,
     replace: bool,
+    dry_run: bool,
     /// The revision before its first write.
     began: Revision,
+    /// The newest revision that it has read.
+    revision: AtomicU64,
     /// The kinds of the present, and those that existed only in the past.
     types: Types,
     /// The keys of the objects that have not had their turn.
@@ -237,7 +238,7 @@ impl Restorer<'_> {
             let done = try_join_all(writes).await.map_err(|status| interrupted(status, outcomes.len()))?;
             for ((_, object), outcome) in batch.iter().zip(done) {
                 self.pending.remove(&object.record.key);
-                if self.writer.is_dry_run() && outcome.action == Action::Create {
+                if self.dry_run && outcome.action == Action::Create {
                     self.assumed.insert(object.record.key.clone());
                 }
                 outcomes.push(outcome);

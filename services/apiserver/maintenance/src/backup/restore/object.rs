@@ -35,12 +35,12 @@ struct Attempt<'a> {
 impl Restorer<'_> {
     /// A refusal of the object is an outcome. An error means that the cluster cannot take writes.
     pub(super) async fn restore(&self, stored: &Stored) -> Answer<Outcome> {
-        let mut attempted = self.attempt(stored, self.writer.snapshot().await?).await;
+        let mut attempted = self.attempt(stored, self.snapshot().await?).await;
         for _ in 1..MAX_ATTEMPTS {
             if !attempted.as_ref().is_err_and(|status| matches!(status.code, 404 | 409)) {
                 break;
             }
-            attempted = self.attempt(stored, linearizable(self.writer.request.cluster.store).await?).await;
+            attempted = self.attempt(stored, linearizable(self.request.cluster.store).await?).await;
         }
         match attempted {
             Err(status) if !matches!(status.code, 429 | 503 | 504) => Ok(Outcome::failed(status.message)),
@@ -80,7 +80,7 @@ impl Restorer<'_> {
     /// Fails the outcome of a claim that is not on its old data, now that it has had its turn.
     pub(super) async fn judge_data(&self, stored: &Stored, outcome: &mut Outcome) -> Answer<()> {
         let Some(claim) = self.claims.past_of(stored) else { return Ok(()) };
-        let (resource, snapshot) = (self.resource(stored)?, self.writer.snapshot().await?);
+        let (resource, snapshot) = (self.resource(stored)?, self.snapshot().await?);
         let now = Attempt { restorer: self, stored, hooks: stored.of.backup.restore(), past: Value::Null, resource, snapshot };
         self.claims.judge(claim, outcome, &now);
         Ok(())
@@ -88,7 +88,7 @@ impl Restorer<'_> {
 
     /// Whether a controller has created it because this restore has brought its namespace back.
     fn is_placeholder(&self, live: &Stored) -> bool {
-        live.of.backup.restore().placeholder == Some(live.name()) && live.record.create_revision > self.began && !self.writer.is_dry_run()
+        live.of.backup.restore().placeholder == Some(live.name()) && live.record.create_revision > self.began && !self.dry_run
     }
 
     fn check_namespace(&self, name: &str, snapshot: &Snapshot) -> Answer<()> {
@@ -106,12 +106,12 @@ impl Restorer<'_> {
 
     /// The version that the object was stored in. Any served version will do if they differ only by name.
     fn resource(&self, stored: &Stored) -> Answer<Arc<Resource>> {
-        let minor = self.catalogue.minor();
+        let minor = self.request.catalogue.minor();
         if stored.of.builtin.is_some() {
             let lacking = || Status::plain(format!("{minor} does not serve {}; upgrade the cluster first", stored.of.kind)).into();
-            return self.catalogue.stored(&stored.of.group, &stored.of.plural).cloned().ok_or_else(lacking);
+            return self.request.catalogue.stored(&stored.of.group, &stored.of.plural).cloned().ok_or_else(lacking);
         }
-        let served = self.writer.registry().custom_versions(minor, &stored.of.group, &stored.of.plural);
+        let served = self.request.registry.custom_versions(minor, &stored.of.group, &stored.of.plural);
         let same = served.iter().find(|resource| resource.api_version == stored.api_version());
         let found = same.or_else(|| served.iter().find(|resource| !resource.has_conversion_webhook()));
         let unserved = || Status::plain(format!("the cluster does not serve {} in {}; restore its definition", stored.of.kind, stored.api_version()));
@@ -127,33 +127,33 @@ impl Restorer<'_> {
 impl Attempt<'_> {
     /// `replaced` is the object of that name that was just deleted.
     async fn create(&self, replaced: Option<&Value>) -> Answer<Outcome> {
-        let writer = &self.restorer.writer;
+        let Restorer { request, dry_run, .. } = *self.restorer;
         let (mut object, mut outcome) = self.adapt(None)?;
         if let Some(replaced) = replaced {
             (self.hooks.inherit)(&mut object, replaced);
         }
         let reconnection = (self.hooks.reconnect)(&mut object, self);
         if let Some((kind, other)) = &reconnection.update
-            && let Some(resource) = self.restorer.catalogue.stored(kind.group, kind.plural)
+            && let Some(resource) = request.catalogue.stored(kind.group, kind.plural)
         {
-            writer.update(resource, other).await?;
+            request.registry.update(resource, other, dry_run).await?;
         }
         outcome.notes.extend(reconnection.note);
         outcome.notes.extend(self.save_data(&object, replaced).await?);
         let keeps_status = rules::keeps_status(&self.stored.of);
         let created = if self.lacks_prerequisite(&object) {
-            writer.registry().validate(&self.resource, &object)?;
+            request.registry.validate(&self.resource, &object)?;
             object
         } else {
-            writer.create(&self.resource, &object, keeps_status).await?
+            request.registry.create(&self.resource, &object, keeps_status, dry_run).await?
         };
 
-        outcome.notes.extend((self.hooks.describe_create)(&self.past, &created, writer.is_dry_run()));
+        outcome.notes.extend((self.hooks.describe_create)(&self.past, &created, dry_run));
         if let Some((condition, note)) = self.hooks.awaits
-            && !writer.is_dry_run()
+            && !dry_run
         {
             let is_ready = |live: Option<&Value>| live.is_some_and(|live| has_condition(live, condition));
-            if writer.wait_until(self.stored, is_ready).await?.is_none() {
+            if self.restorer.wait_until(self.stored, is_ready).await?.is_none() {
                 outcome.notes.push(note.to_owned());
             }
         }
@@ -162,7 +162,7 @@ impl Attempt<'_> {
 
     /// Gives `live` the old uid, which tokens name. After a deletion, the controller would be first again.
     async fn take_over(self, live: &Value) -> Answer<Outcome> {
-        let live = self.restorer.writer.registry().set_uid(&self.resource, live, self.past.uid()).await?;
+        let live = self.restorer.request.registry.set_uid(&self.resource, live, self.past.uid()).await?;
         let outcome = self.update(&live).await?;
         Ok(Outcome { action: if outcome.action == Action::Failed { Action::Failed } else { Action::Create }, ..outcome })
     }
@@ -171,7 +171,7 @@ impl Attempt<'_> {
         if self.hooks.records_rollout && live.controller().is_some() && !self.restorer.undo.edits(self.stored) {
             return Ok(Outcome { action: Action::Unchanged, notes: Vec::new(), awaits_owner: false });
         }
-        let writer = &self.restorer.writer;
+        let Restorer { request, dry_run, .. } = *self.restorer;
         let (object, mut outcome) = self.adapt(Some(live))?;
         if self.restorer.undo.keeps_recreated(self.stored) {
             outcome.notes.insert(0, "it was created again since, and is kept".to_owned());
@@ -181,20 +181,20 @@ impl Attempt<'_> {
             Ok(None)
         } else {
             outcome.notes.extend(self.save_data(&object, Some(live)).await?);
-            writer.update(&self.resource, &object).await
+            request.registry.update(&self.resource, &object, dry_run).await
         };
         let updated = match updated {
             Err(status) if status.is(Reason::Invalid) => return self.replace(live, status).await,
             updated => updated?,
         };
-        let shown = if writer.is_dry_run() { &object } else { updated.as_ref().unwrap_or(live) };
+        let shown = if dry_run { &object } else { updated.as_ref().unwrap_or(live) };
         outcome.notes.extend((self.hooks.describe_update)(&self.past, live, shown));
         Ok(Outcome { action: if updated.is_some() { Action::Update } else { Action::Unchanged }, ..outcome })
     }
 
     /// Handles an update that was `refused` as invalid. If the object would be valid as a new one, the refused fields are immutable.
     async fn replace(self, live: &Value, refused: Box<Status>) -> Answer<Outcome> {
-        let writer = &self.restorer.writer;
+        let Restorer { request, dry_run, .. } = *self.restorer;
         let causes = refused.details.iter().flat_map(|details| &details.causes);
         let mut fields: Vec<&str> = causes.map(|cause| cause.field.as_str()).filter(|field| !field.is_empty()).collect();
         fields.dedup();
@@ -202,7 +202,7 @@ impl Attempt<'_> {
             return Err(refused);
         }
         let (object, mut outcome) = self.adapt(None)?;
-        writer.registry().admit(&self.resource, &object).await?;
+        request.registry.admit(&self.resource, &object).await?;
 
         let immutable = format!("{} cannot be changed in place", fields.join(", "));
         let Some(propagation) = self.hooks.replacement else {
@@ -211,12 +211,13 @@ impl Attempt<'_> {
         if !self.restorer.replace {
             return Ok(Outcome::failed(format!("{immutable}; pass --replace to delete and create the object")));
         }
-        if writer.is_dry_run() {
+        if dry_run {
             outcome.notes.extend(self.save_data(&object, Some(live)).await?);
         } else {
-            writer.registry().delete(&self.resource, live, propagation).await?;
+            request.registry.delete(&self.resource, live, propagation).await?;
             let is_gone = |current: Option<&Value>| current.is_none_or(|current| current.uid() != live.uid());
-            let snapshot = writer.wait_until(self.stored, is_gone).await?.ok_or_else(|| still_deleting(&self.stored.of.kind, self.stored.name()))?;
+            let snapshot =
+                self.restorer.wait_until(self.stored, is_gone).await?.ok_or_else(|| still_deleting(&self.stored.of.kind, self.stored.name()))?;
             outcome = Attempt { snapshot, ..self }.create(Some(live)).await.map_err(|mut status| {
                 status.message.insert_str(0, "the object was deleted to be replaced, but could not be created: ");
                 status
@@ -231,9 +232,9 @@ impl Attempt<'_> {
         let casualties = (self.hooks.casualties)(object, live, self);
         for casualty in &casualties {
             if let Some((kind, other)) = &casualty.update
-                && let Some(resource) = self.restorer.catalogue.stored(kind.group, kind.plural)
+                && let Some(resource) = self.restorer.request.catalogue.stored(kind.group, kind.plural)
             {
-                self.restorer.writer.update(resource, other).await?;
+                self.restorer.request.registry.update(resource, other, self.restorer.dry_run).await?;
             }
             let key = self.find(casualty.kind, self.stored.namespace(), &casualty.name).map(|found| found.record.key.clone());
             self.restorer.casualties.lock().extend(key);
@@ -278,7 +279,7 @@ impl Present for Attempt<'_> {
     }
 
     fn is_dry_run(&self) -> bool {
-        self.restorer.writer.is_dry_run()
+        self.restorer.dry_run
     }
 
     fn uid_of(&self, kind: &KindInfo, namespace: &str, name: &str) -> Option<String> {

@@ -32,7 +32,7 @@ impl Restorer<'_> {
                 continue;
             };
             let is_pending = self.pending.contains(key.as_bytes());
-            owners.awaits_owner |= is_pending && !self.writer.is_dry_run();
+            owners.awaits_owner |= is_pending && !self.dry_run;
             let live = snapshot.get(key.as_bytes()).and_then(|record| Meta::read(&record.value).ok());
             match live.filter(|live| live.deletion_timestamp.is_none()) {
                 Some(live) => {
@@ -40,7 +40,7 @@ impl Restorer<'_> {
                     rewritten["uid"] = live.uid.into();
                     kept.push(rewritten);
                 }
-                None if self.writer.is_dry_run() && (is_pending || self.assumed.contains(key.as_bytes())) => kept.push(reference.clone()),
+                None if self.dry_run && (is_pending || self.assumed.contains(key.as_bytes())) => kept.push(reference.clone()),
                 None if is_pending => {}
                 None if owner.controller && of.backup.restore().needs_controller => {
                     return Err(Status::plain(format!("its controller, {} {:?}, does not exist; restore that too", owner.kind, owner.name)).into());

@@ -1,7 +1,7 @@
 //! The writes of one restore, and the reads that must see them.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -14,7 +14,7 @@ use wheelhouse_objects::reads::{at_least, linearizable};
 use wheelhouse_objects::resource::Resource;
 use wheelhouse_schema::Minor;
 
-use crate::backup::Request;
+use super::Restorer;
 use crate::backup::state::Stored;
 
 /// How long a restore waits for a definition to be established, or for a replaced object to go. A pod's default grace period fits.
@@ -50,41 +50,14 @@ pub trait Registry: Sync {
     fn annotate(&self, name: &str, value: String);
 }
 
-pub struct Writer<'a> {
-    pub request: &'a Request<'a>,
-    dry_run: bool,
-    /// The newest revision that the restore has read.
-    revision: AtomicU64,
-}
-
-impl<'a> Writer<'a> {
-    pub fn new(request: &'a Request<'a>, dry_run: bool, revision: Revision) -> Self {
-        Self { request, dry_run, revision: AtomicU64::new(revision) }
-    }
-
-    pub fn registry(&self) -> &dyn Registry {
-        self.request.registry
-    }
-
-    pub fn is_dry_run(&self) -> bool {
-        self.dry_run
-    }
-
+impl Restorer<'_> {
     /// A state that includes all writes so far. A follower applies a write after it is acknowledged.
-    pub async fn snapshot(&self) -> Answer<Snapshot> {
-        at_least(self.request.cluster.store, self.revision.load(Ordering::Relaxed).max(self.registry().revision())).await
-    }
-
-    pub async fn create(&self, resource: &Arc<Resource>, object: &Value, keeps_status: bool) -> Answer<Value> {
-        self.registry().create(resource, object, keeps_status, self.dry_run).await
-    }
-
-    pub async fn update(&self, resource: &Arc<Resource>, object: &Value) -> Answer<Option<Value>> {
-        self.registry().update(resource, object, self.dry_run).await
+    pub(super) async fn snapshot(&self) -> Answer<Snapshot> {
+        at_least(self.request.cluster.store, self.revision.load(Ordering::Relaxed).max(self.request.registry.revision())).await
     }
 
     /// Waits until the current object of that name, or its absence, satisfies `done`. Returns that state, or `None` after a timeout.
-    pub async fn wait_until(&self, object: &Stored, done: impl Fn(Option<&Value>) -> bool) -> Answer<Option<Snapshot>> {
+    pub(super) async fn wait_until(&self, object: &Stored, done: impl Fn(Option<&Value>) -> bool) -> Answer<Option<Snapshot>> {
         let waiting = async {
             loop {
                 let snapshot = linearizable(self.request.cluster.store).await?;
