@@ -89,16 +89,18 @@ impl<'a> Name<'a> {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 enum Action {
     Create,
     Update,
     Replace,
+    #[default]
     Unchanged,
     Failed,
 }
 
 /// What became of one object, or would in a dry run.
+#[derive(Default)]
 struct Outcome {
     action: Action,
     /// Why it failed, or how it differs from what it was.

@@ -13,7 +13,6 @@ use wheelhouse_objects::reads::linearizable;
 use wheelhouse_objects::resource::Resource;
 use wheelhouse_objects::stored::Meta;
 
-use super::owners::Owners;
 use super::{Action, Outcome, Restorer, rules};
 use crate::backup::state::Stored;
 use crate::backup::types::ObjectType;
@@ -246,13 +245,13 @@ impl Attempt<'_> {
     fn adapt(&self, live: Option<&Value>) -> Answer<(Value, Outcome)> {
         let of = &self.stored.of;
         let mut object = self.past.clone();
-        let Owners { mut notes, awaits_owner } = self.restorer.resolve_owners(of, &mut object, &self.snapshot)?;
+        let mut outcome = self.restorer.resolve_owners(of, &mut object, &self.snapshot)?;
         match live {
             Some(live) => rules::prepare_update(&self.resource, &mut object, live),
             None => rules::prepare_create(&mut object),
         }
-        notes.extend((self.hooks.adapt)(&mut object, live, self)?);
-        Ok((object, Outcome { action: Action::Unchanged, notes, awaits_owner }))
+        outcome.notes.extend((self.hooks.adapt)(&mut object, live, self)?);
+        Ok((object, outcome))
     }
 
     /// Whether admission would refuse the object in a dry run only because the run has not really created what it needs.

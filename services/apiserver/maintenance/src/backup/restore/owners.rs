@@ -7,22 +7,15 @@ use wheelhouse_meta::object::{Object, OwnerRef};
 use wheelhouse_mvcc::Snapshot;
 use wheelhouse_objects::stored::Meta;
 
-use super::Restorer;
+use super::{Outcome, Restorer};
 use crate::backup::types::ObjectType;
-
-#[derive(Default)]
-pub struct Owners {
-    pub notes: Vec<String>,
-    /// An owner has not had its turn, so its reference may be missing or may change.
-    pub awaits_owner: bool,
-}
 
 impl Restorer<'_> {
     /// Points each reference at the object that has the owner's name now, and drops those to owners that are gone.
     ///
     /// Fails for a workload without its controller: it would run pods that no controller updates or stops.
-    pub(super) fn resolve_owners(&self, of: &ObjectType, object: &mut Value, snapshot: &Snapshot) -> Answer<Owners> {
-        let mut owners = Owners::default();
+    pub(super) fn resolve_owners(&self, of: &ObjectType, object: &mut Value, snapshot: &Snapshot) -> Answer<Outcome> {
+        let mut outcome = Outcome::default();
         let mut kept = Vec::new();
         for reference in object.meta_list("ownerReferences") {
             let owner = OwnerRef::from_value(reference);
@@ -32,7 +25,7 @@ impl Restorer<'_> {
                 continue;
             };
             let is_pending = self.pending.contains(key.as_bytes());
-            owners.awaits_owner |= is_pending && !self.dry_run;
+            outcome.awaits_owner |= is_pending && !self.dry_run;
             let live = snapshot.get(key.as_bytes()).and_then(|record| Meta::read(&record.value).ok());
             match live.filter(|live| live.deletion_timestamp.is_none()) {
                 Some(live) => {
@@ -45,10 +38,10 @@ impl Restorer<'_> {
                 None if owner.controller && of.backup.restore().needs_controller => {
                     return Err(Status::plain(format!("its controller, {} {:?}, does not exist; restore that too", owner.kind, owner.name)).into());
                 }
-                None => owners.notes.push(format!("its owner, {} {:?}, does not exist, so the reference is dropped", owner.kind, owner.name)),
+                None => outcome.notes.push(format!("its owner, {} {:?}, does not exist, so the reference is dropped", owner.kind, owner.name)),
             }
         }
         super::rules::set_list(object, "ownerReferences", kept);
-        Ok(owners)
+        Ok(outcome)
     }
 }
