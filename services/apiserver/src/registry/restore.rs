@@ -6,8 +6,8 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use serde_json::Value;
 use wheelhouse_access::admission::Operation;
+use wheelhouse_maintenance::backup::is_same_content;
 use wheelhouse_meta::object::Object;
 use wheelhouse_schema::FieldValidation;
 
@@ -57,7 +57,7 @@ pub async fn update(call: &Call<'_>, dry_run: bool) -> Answer<Option<Written>> {
     let written = guaranteed_update(call, call.target(), dry_run, |current, snapshot| async move {
         let current = current.ok_or_else(|| call.target().not_found())?;
         let decision = match update::decide(call, object.clone(), &current, dry_run, &snapshot).await? {
-            Decision::Commit(change, _) if content(&change.object) == content(&current.object) => Decision::Unchanged,
+            Decision::Commit(change, _) if is_same_content(&change.object, &current.object) => Decision::Unchanged,
             decision => decision,
         };
         changes.store(matches!(decision, Decision::Commit(..)), Ordering::Relaxed);
@@ -83,10 +83,4 @@ fn decode_new(call: &Call<'_>) -> Answer<(Incoming, String)> {
     let uid = Some(object.uid()).filter(|uid| !uid.is_empty()).map_or_else(|| uuid::Uuid::new_v4().to_string(), str::to_owned);
     meta::wipe_system_fields(&mut object);
     Ok((object, uid))
-}
-
-fn content(object: &Value) -> Value {
-    let mut content = object.clone();
-    content.metadata_mut().remove("managedFields");
-    content
 }

@@ -38,7 +38,7 @@ use wheelhouse_runtime::budget::Account;
 
 use crate::{Cluster, Reply};
 
-pub use restore::Registry;
+pub use restore::{Registry, is_same_content};
 pub use source::{BackupStatus, Past, RecallError, Recalled, Visit};
 
 pub const PATH: &str = "/wheelhouse/backup";

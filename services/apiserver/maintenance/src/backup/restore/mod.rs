@@ -34,6 +34,7 @@ use super::selection::Selection;
 use super::state::{State, Stored};
 use super::types::Types;
 use crate::Reply;
+pub use rules::is_same_content;
 pub use writer::Registry;
 
 /// Writes in flight. They share Raft entries, and leave room for the cluster's other clients.

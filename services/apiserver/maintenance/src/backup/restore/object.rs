@@ -176,7 +176,7 @@ impl Attempt<'_> {
             outcome.notes.insert(0, "it was created again since, and is kept".to_owned());
             return Ok(Outcome { awaits_owner: false, ..outcome });
         }
-        let updated = if rules::is_same(&object, live) {
+        let updated = if rules::is_same_content(&object, live) {
             Ok(None)
         } else {
             outcome.notes.extend(self.save_data(&object, Some(live)).await?);

@@ -55,7 +55,7 @@ pub fn prepare_update(resource: &Resource, object: &mut Value, live: &Value) {
 }
 
 /// Whether two objects are equal except for their managed fields.
-pub fn is_same(one: &Value, other: &Value) -> bool {
+pub fn is_same_content(one: &Value, other: &Value) -> bool {
     fn fields<'v>(map: &'v Value, except: &'v str) -> impl Iterator<Item = (&'v String, &'v Value)> {
         map.as_object().into_iter().flatten().filter(move |(name, _)| *name != except)
     }
