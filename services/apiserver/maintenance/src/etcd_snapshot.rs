@@ -18,7 +18,7 @@
 //! | Values that are not JSON | Lists skip them too, and one would fail kube-apiserver's list |
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use wheelhouse_access::Answer;
@@ -33,8 +33,8 @@ use wheelhouse_objects::{repair, stored, version};
 pub struct Export {
     /// By the prefix of their keys.
     builtin: HashMap<String, Arc<Resource>>,
-    /// The stored CustomResourceDefinitions of the same state, by their keys.
-    definitions: HashMap<Bytes, Lazy>,
+    /// The stored CustomResourceDefinitions of the same state, by their keys. They are large, so each is parsed at its first object.
+    definitions: HashMap<Bytes, (Bytes, OnceLock<Option<Definition>>)>,
 }
 
 /// A key and a value of kube-apiserver's etcd.
@@ -43,19 +43,13 @@ pub struct Exported {
     pub value: Bytes,
 }
 
-/// Definitions are large, so each is parsed at its first object.
-enum Lazy {
-    Stored(Bytes),
-    Parsed(Option<Definition>),
-}
-
 impl Export {
     /// `catalogue` must be that of the state's minor. The objects of kinds that it lacks are left out.
     pub fn new(catalogue: &Catalogue, state: &Snapshot) -> Self {
         let definitions = state.records(&KeyRange::prefix(definition::PREFIX));
         Self {
             builtin: catalogue.stored_kinds().map(|resource| (resource.key_prefix(""), Arc::clone(resource))).collect(),
-            definitions: definitions.map(|record| (record.key.clone(), Lazy::Stored(record.value.clone()))).collect(),
+            definitions: definitions.map(|record| (record.key.clone(), (record.value.clone(), OnceLock::new()))).collect(),
         }
     }
 
@@ -75,15 +69,9 @@ impl Export {
         exported.inspect_err(|error| tracing::warn!(key, %error, "left an unreadable record out of a snapshot")).ok()
     }
 
-    fn definition(&mut self, group: &str, plural: &str) -> Option<&Definition> {
-        let definition = self.definitions.get_mut(&definition::key(plural, group))?;
-        if let Lazy::Stored(value) = definition {
-            *definition = Lazy::Parsed(Definition::parse(value));
-        }
-        match definition {
-            Lazy::Parsed(parsed) => parsed.as_ref(),
-            Lazy::Stored(_) => None,
-        }
+    fn definition(&self, group: &str, plural: &str) -> Option<&Definition> {
+        let (value, parsed) = self.definitions.get(&definition::key(plural, group))?;
+        parsed.get_or_init(|| Definition::parse(value)).as_ref()
     }
 }
 
