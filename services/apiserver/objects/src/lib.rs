@@ -3,6 +3,7 @@
 //! Ordinary requests run this code, so every build optimises it.
 
 pub mod budget;
+pub mod cluster_state;
 pub mod definition;
 pub mod definition_limit;
 pub mod frozen;

@@ -3,15 +3,14 @@
 use bytes::Bytes;
 use serde_json::Value;
 use wheelhouse_base::Timestamp;
-use wheelhouse_kinds::KindInfo;
-use wheelhouse_kinds::framework::cluster_state::{ClusterContext, ClusterState, Reservation};
+use wheelhouse_kinds::framework::cluster_state::{ClusterContext, Reservation};
 use wheelhouse_kinds::framework::service_network::ServiceNetwork;
 use wheelhouse_kinds::framework::strategy::Strategy;
-use wheelhouse_meta::Status;
 use wheelhouse_meta::field::ErrorList;
 use wheelhouse_meta::object::fill_system_fields;
-use wheelhouse_mvcc::{KeyRange, KeyValue, Snapshot};
-use wheelhouse_objects::{resource, stored};
+use wheelhouse_mvcc::Snapshot;
+use wheelhouse_objects::cluster_state::State;
+use wheelhouse_objects::stored;
 
 use super::meta;
 use crate::request::Answer;
@@ -31,17 +30,17 @@ pub struct ClusterHooks<'a> {
 impl ClusterHooks<'_> {
     pub fn validate(&self, new: &Value, old: Option<&Value>, storage: &Storage) -> ErrorList {
         let Some(validate) = self.strategy.validate_in_cluster else { return ErrorList::new() };
-        validate(new, old, self.context(&State(&storage.local())))
+        validate(new, old, self.context(&State::of(&storage.local())))
     }
 
     /// Returns true if the object must be validated again.
     pub fn preview_allocation(&self, new: &mut Value, old: Option<&Value>, storage: &Storage) -> bool {
-        self.strategy.allocator.is_some_and(|allocator| allocator.preview(new, old, self.context(&State(&storage.local()))))
+        self.strategy.allocator.is_some_and(|allocator| allocator.preview(new, old, self.context(&State::of(&storage.local()))))
     }
 
     pub fn allocate(&self, new: &mut Value, old: Option<&Value>, snapshot: &Snapshot) -> Answer<TxnExtras> {
         let Some(allocator) = self.strategy.allocator else { return Ok(TxnExtras::default()) };
-        let reservations = allocator.allocate(new, old, self.context(&State(snapshot)))?;
+        let reservations = allocator.allocate(new, old, self.context(&State::of(snapshot)))?;
         Ok(self.reserve(reservations, snapshot))
     }
 
@@ -71,35 +70,4 @@ impl ClusterHooks<'_> {
         }
         extras
     }
-}
-
-struct State<'a>(&'a Snapshot);
-
-impl ClusterState for State<'_> {
-    fn get(&self, kind: &KindInfo, namespace: &str, name: &str) -> Answer<Option<Value>> {
-        let key = prefix(kind, namespace) + name;
-        self.0.get(key.as_bytes()).map(|record| decode(kind, record)).transpose()
-    }
-
-    fn list(&self, kind: &KindInfo, namespace: &str) -> Vec<Answer<Value>> {
-        self.0.records(&KeyRange::prefix(prefix(kind, namespace))).map(|record| decode(kind, record)).collect()
-    }
-
-    fn count(&self, kind: &KindInfo, namespace: &str) -> usize {
-        self.0.records(&KeyRange::prefix(prefix(kind, namespace))).count()
-    }
-
-    fn is_reserved(&self, key: &str) -> bool {
-        self.0.get(key.as_bytes()).is_some()
-    }
-}
-
-fn prefix(kind: &KindInfo, namespace: &str) -> String {
-    let prefix = resource::prefix_of(kind);
-    if namespace.is_empty() { prefix } else { prefix + namespace + "/" }
-}
-
-fn decode(kind: &KindInfo, record: &KeyValue) -> Answer<Value> {
-    let api_version = resource::api_version(kind.group, kind.version);
-    Ok(stored::decode(&record.value, &api_version, kind.kind, record.mod_revision).map_err(Status::internal_error)?)
 }

@@ -16,15 +16,15 @@ use serde::Deserialize;
 use serde_json::Value;
 use wheelhouse_base::Timestamp;
 use wheelhouse_base::limits::MAX_VALUE_BYTES;
-use wheelhouse_kinds::KindInfo;
-use wheelhouse_kinds::framework::cluster_state::{ApiResult, ClusterContext, ClusterState, Reservation};
+use wheelhouse_kinds::framework::cluster_state::{ClusterContext, Reservation};
 use wheelhouse_kinds::framework::service_network::ServiceNetwork;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::object::{Object, fill_system_fields};
-use wheelhouse_mvcc::{KeyRange, Snapshot, Txn};
+use wheelhouse_mvcc::{Snapshot, Txn};
+use wheelhouse_objects::cluster_state::State;
 use wheelhouse_objects::definition::{self, Definition};
 use wheelhouse_objects::definition_limit::DefinitionLimit;
-use wheelhouse_objects::resource::{Catalogue, ROOT, Resource, prefix_of};
+use wheelhouse_objects::resource::{Catalogue, ROOT, Resource};
 use wheelhouse_objects::{repair, stored};
 use wheelhouse_schema::{FieldValidation, Schema, Wording, decode, decode_value, protobuf};
 
@@ -174,7 +174,9 @@ impl<'a> Translator<'a> {
         // The source may have had another range of node ports, and its Services keep theirs.
         let network = ServiceNetwork { first_node_port: 1, last_node_port: u16::MAX, ..self.target.services.clone() };
         let now = self.target.now;
-        let cx = ClusterContext { state: &Unreserved(self.state), namespace: object.namespace(), network: &network, now, seed: 0, dry_run: false };
+        // The source has already decided which Service has each address and port.
+        let state = State { snapshot: self.state, ignores_reservations: true };
+        let cx = ClusterContext { state: &state, namespace: object.namespace(), network: &network, now, seed: 0, dry_run: false };
         let mut allocated = object.clone();
         let reservations = allocator.allocate(&mut allocated, None, cx).map_err(message)?;
         if allocator.release(&allocated) != allocator.release(object) {
@@ -191,29 +193,6 @@ impl<'a> Translator<'a> {
             }
         }
         Ok(txn)
-    }
-}
-
-/// The imported objects, with every address and port free: the source has already decided which Service has them.
-struct Unreserved<'a>(&'a Snapshot);
-
-impl ClusterState for Unreserved<'_> {
-    fn get(&self, kind: &KindInfo, namespace: &str, name: &str) -> ApiResult<Option<Value>> {
-        self.list(kind, namespace).into_iter().find(|object| object.as_ref().is_ok_and(|object| object.name() == name)).transpose()
-    }
-
-    fn list(&self, kind: &KindInfo, namespace: &str) -> Vec<ApiResult<Value>> {
-        let prefix = if namespace.is_empty() { prefix_of(kind) } else { prefix_of(kind) + namespace + "/" };
-        let decode = |value| stored::decode(value, kind.version, kind.kind, 0).map_err(|error| Status::internal_error(error).into());
-        self.0.records(&KeyRange::prefix(prefix)).map(|record| decode(&record.value)).collect()
-    }
-
-    fn count(&self, kind: &KindInfo, namespace: &str) -> usize {
-        self.list(kind, namespace).len()
-    }
-
-    fn is_reserved(&self, _: &str) -> bool {
-        false
     }
 }
 
