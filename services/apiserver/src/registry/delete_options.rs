@@ -4,6 +4,7 @@ use serde_json::{Map, Value};
 use wheelhouse_kinds::framework::deletion::Propagation;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::gvk::GroupKind;
+use wheelhouse_meta::object::Object;
 use wheelhouse_schema::{FieldValidation, Gate};
 
 use super::{Call, corrupt};
@@ -79,27 +80,10 @@ impl DeleteOptions {
 
     fn from_body(call: &Call<'_>) -> Answer<Value> {
         let encoding = media::body_encoding(call.headers)?;
-        // Clients write the version of the resource's group, which all stand for the same options.
-        if encoding == Encoding::Json
-            && let Ok(Value::Object(body)) = serde_json::from_slice::<Value>(call.body)
-        {
-            let text = |name: &str| body.get(name).and_then(Value::as_str).unwrap_or("");
-            let (kind, version) = (text("kind"), text("apiVersion"));
-            if !kind.is_empty() && kind != "DeleteOptions" {
-                let version = if version.is_empty() { "v1" } else { version };
-                return Err(Status::bad_request(decode::unregistered(version, kind)).into());
-            }
-        }
+        let body = if encoding == Encoding::Json { strip_type(call.body)? } else { call.body.clone() };
         let schema = wheelhouse_schema::catalog().kind("", "v1", "DeleteOptions").map_or(wheelhouse_schema::Schema::Any, |kind| kind.schema.clone());
-        let body = strip_type(call.body, encoding);
         let version = enveloped_version(call.body, encoding).unwrap_or_else(|| "v1".to_owned());
         let expected = decode::Expected { api_version: &version, kind: "DeleteOptions", schema: &schema, custom: false };
-        if encoding == Encoding::Json
-            && let Err(error) = serde_json::from_slice::<Value>(call.body)
-        {
-            let why = decode::go_syntax_error(call.body, &error);
-            return Err(Status::bad_request(format!("couldn't get version/kind; json parse error: {why}")).into());
-        }
         let decoded = decode::body(&body, encoding, expected, FieldValidation::Ignore)?;
         Ok(decoded.object)
     }
@@ -117,16 +101,19 @@ pub fn options_object(call: &Call<'_>) -> Answer<Value> {
 }
 
 /// A JSON body without its apiVersion, so that any group's spelling of DeleteOptions is read as the one there is.
-fn strip_type(body: &bytes::Bytes, encoding: Encoding) -> bytes::Bytes {
-    if encoding != Encoding::Json {
-        return body.clone();
+///
+/// Fails with 400 for another kind, or if the body is not JSON.
+fn strip_type(body: &bytes::Bytes) -> Answer<bytes::Bytes> {
+    let sent: Value = serde_json::from_slice(body).map_err(|error| {
+        let why = decode::go_syntax_error(body, &error);
+        Status::bad_request(format!("couldn't get version/kind; json parse error: {why}"))
+    })?;
+    if !matches!(sent.kind(), "" | "DeleteOptions") {
+        let version = if sent.api_version().is_empty() { "v1" } else { sent.api_version() };
+        return Err(Status::bad_request(decode::unregistered(version, sent.kind())).into());
     }
-    match serde_json::from_slice::<Value>(body) {
-        Ok(Value::Object(mut fields)) => {
-            fields.remove("apiVersion");
-            fields.remove("kind");
-            serde_json::to_vec(&fields).unwrap_or_default().into()
-        }
-        _ => body.clone(),
-    }
+    let Value::Object(mut fields) = sent else { return Ok(body.clone()) };
+    fields.remove("apiVersion");
+    fields.remove("kind");
+    Ok(serde_json::to_vec(&fields).unwrap_or_default().into())
 }
