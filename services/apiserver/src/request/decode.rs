@@ -113,7 +113,7 @@ fn json(text: &Bytes, sent: &Bytes, expected: Expected<'_>, validation: FieldVal
         |why: &str| Status::bad_request(format!("{shown_kind} in version {} cannot be handled as a {}: {why}", quote(&version), expected.kind));
     let decoded = decoded.map_err(|error| cannot(&error.to_string()))?;
     if !expected.custom {
-        return finish(decoded, validation, expected, cannot);
+        return finish(decoded, validation, expected).map_err(|why| cannot(&why).into());
     }
     if decoded.value.get("apiVersion").is_some_and(Value::is_null) {
         return Err(cannot(NULL_API_VERSION).into());
@@ -121,7 +121,7 @@ fn json(text: &Bytes, sent: &Bytes, expected: Expected<'_>, validation: FieldVal
     if api_version != expected.api_version {
         return Err(wrong_version(&api_version, expected).into());
     }
-    let decoded = finish(decoded, validation, expected, cannot)?;
+    let decoded = finish(decoded, validation, expected).map_err(|why| cannot(&why))?;
     Ok(Decoded { other_kind: (kind != expected.kind).then_some(kind), ..decoded })
 }
 
@@ -167,17 +167,12 @@ fn is_embedded(root: &Schema, path: &str) -> bool {
     matches!(found, Some(Schema::Struct(fields)) if fields.embedded_resource)
 }
 
-fn finish(
-    mut decoded: wheelhouse_schema::Decoded,
-    validation: FieldValidation,
-    expected: Expected<'_>,
-    cannot: impl Fn(&str) -> Status,
-) -> Answer<Decoded> {
+fn finish(mut decoded: wheelhouse_schema::Decoded, validation: FieldValidation, expected: Expected<'_>) -> Result<Decoded, String> {
     sort_problems(&mut decoded.problems, expected);
     if validation == FieldValidation::Strict
         && let Some(problems) = strict_error(&decoded.problems)
     {
-        return Err(cannot(&problems).into());
+        return Err(problems);
     }
     let mut object = decoded.value;
     set_type(&mut object, expected.api_version, expected.kind);
@@ -300,14 +295,5 @@ pub fn set_type(object: &mut Value, api_version: &str, kind: &str) {
 
 /// Prunes an object that was made and not sent (the result of a patch).
 pub fn prune(object: Value, expected: Expected<'_>, validation: FieldValidation) -> Result<Decoded, String> {
-    let mut decoded = decode_value(object, expected.schema, validation).map_err(|error| error.to_string())?;
-    sort_problems(&mut decoded.problems, expected);
-    if validation == FieldValidation::Strict
-        && let Some(problems) = strict_error(&decoded.problems)
-    {
-        return Err(problems);
-    }
-    let mut object = decoded.value;
-    set_type(&mut object, expected.api_version, expected.kind);
-    Ok(Decoded { object, warnings: decoded.problems, other_kind: None })
+    finish(decode_value(object, expected.schema, validation).map_err(|error| error.to_string())?, validation, expected)
 }
