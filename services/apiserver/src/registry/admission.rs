@@ -4,8 +4,7 @@
 //! skips a phase does not compile.
 
 use serde_json::Value;
-use wheelhouse_access::admission::Operation;
-use wheelhouse_access::{Attributes, admission};
+use wheelhouse_access::admission::{self, Operation};
 use wheelhouse_client::Identity;
 
 use super::Call;
@@ -38,7 +37,7 @@ impl Call<'_> {
     pub async fn admit_mutating(&self, operation: Operation, object: &mut Value, old: Option<&Value>, dry_run: bool) -> Answer<Mutated> {
         let attributes = self.attributes();
         let surroundings = Surroundings::of(self, operation);
-        let request = self.admission(&attributes, operation, old, dry_run, &surroundings);
+        let request = surroundings.request(&attributes, old, dry_run);
         self.admit_by_own_plugins(&request, &surroundings, object).await?;
         webhooks::mutate(Admission { call: self, request: &request, surroundings: &surroundings }, Some(object)).await?;
         Ok(Mutated(()))
@@ -82,7 +81,7 @@ impl Call<'_> {
     async fn validate(&self, operation: Operation, object: Option<&Value>, old: Option<&Value>, dry_run: bool) -> Answer<Admitted> {
         let attributes = self.attributes();
         let surroundings = Surroundings::of(self, operation);
-        let request = self.admission(&attributes, operation, old, dry_run, &surroundings);
+        let request = surroundings.request(&attributes, old, dry_run);
         let admission = Admission { call: self, request: &request, surroundings: &surroundings };
         if operation == Operation::Delete {
             webhooks::mutate(admission, None).await?;
@@ -109,19 +108,8 @@ impl Call<'_> {
         let operation = Operation::Connect;
         let attributes = self.attributes();
         let surroundings = Surroundings::of(self, operation);
-        let request = self.admission(&attributes, operation, None, false, &surroundings);
+        let request = surroundings.request(&attributes, None, false);
         webhooks::mutate(Admission { call: self, request: &request, surroundings: &surroundings }, Some(&mut options)).await?;
         self.validate(operation, Some(&options), None, false).await
-    }
-
-    fn admission<'r>(
-        &self,
-        attributes: &'r Attributes<'r>,
-        operation: Operation,
-        old: Option<&'r Value>,
-        dry_run: bool,
-        surroundings: &'r Surroundings<'_>,
-    ) -> admission::Request<'r> {
-        admission::Request { attributes, operation, old, dry_run, now: self.now, seed: self.seed, server: surroundings }
     }
 }

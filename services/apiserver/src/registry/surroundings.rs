@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use wheelhouse_access::admission::server::{Matched, Place, Server};
-use wheelhouse_access::admission::{Operation, Plugin};
+use wheelhouse_access::admission::{Operation, Plugin, Request};
 use wheelhouse_access::{Attributes, Decision};
 use wheelhouse_objects::resource::Resource;
 use wheelhouse_schema::{Minor, Schema};
@@ -48,6 +48,10 @@ impl<'a> Surroundings<'a> {
             mutated_by: Mutex::default(),
             pod_verdicts: Mutex::default(),
         }
+    }
+
+    pub fn request<'r>(&'r self, attributes: &'r Attributes<'r>, old: Option<&'r Value>, dry_run: bool) -> Request<'r> {
+        Request { attributes, operation: self.operation, old, dry_run, now: self.call.now, seed: self.call.seed, server: self }
     }
 
     fn served(&self) -> &(Vec<Arc<Resource>>, Vec<Place>) {
