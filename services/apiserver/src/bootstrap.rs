@@ -132,6 +132,30 @@ impl<'a> Bootstrap<'a> {
         }
     }
 
+    /// Like [`Self::ensure`], and then updates the stored object to what `correct` returns, if anything. Ignores a conflict.
+    async fn ensure_corrected(
+        &self,
+        group: &str,
+        plural: &str,
+        namespace: &str,
+        subresource: &str,
+        object: &Value,
+        correct: impl FnOnce(Value) -> Option<Value>,
+    ) -> Result<(), BootstrapError> {
+        if !self.serves(group, "v1", plural) {
+            return Ok(());
+        }
+        self.ensure(group, "v1", plural, namespace, object).await?;
+        let name = object["metadata"]["name"].as_str().unwrap_or("");
+        let failed = |source| BootstrapError { what: format!("{plural} {name}"), source };
+        let api = self.client.api(group, "v1", plural, namespace);
+        let Some(corrected) = api.find::<Value>(name).await.map_err(failed)?.and_then(correct) else { return Ok(()) };
+        match api.update::<Value>(name, subresource, &corrected).await {
+            Err(error) if !error.is_conflict() => Err(failed(error)),
+            _ => Ok(()),
+        }
+    }
+
     /// Roles and bindings of the bootstrap policy.
     async fn policy(&self, minor: Minor) -> Result<(), BootstrapError> {
         let nodes = self.server.config.node_network.is_some();
@@ -179,7 +203,8 @@ impl<'a> Bootstrap<'a> {
         // A new cluster waits for this, so they share log entries.
         let mut made = FuturesUnordered::new();
         for (plural, wanted) in &objects {
-            made.push(self.flow_control_object(plural, wanted).boxed());
+            let correct = move |stored: Value| flow_defaults::corrected(stored, wanted);
+            made.push(self.ensure_corrected(flow::GROUP, plural, "", "", wanted, correct).boxed());
         }
         while let Some(one) = made.next().await {
             one?;
@@ -187,74 +212,41 @@ impl<'a> Bootstrap<'a> {
         Ok(())
     }
 
-    async fn flow_control_object(&self, plural: &str, wanted: &Value) -> Result<(), BootstrapError> {
-        self.ensure(flow::GROUP, "v1", plural, "", wanted).await?;
-        self.update_flow_control(plural, wanted).await
-    }
-
-    /// Brings an object that this server keeps up to date back to what it should be.
-    async fn update_flow_control(&self, plural: &str, wanted: &Value) -> Result<(), BootstrapError> {
-        if !self.serves(flow::GROUP, "v1", plural) {
-            return Ok(());
-        }
-        let name = wanted["metadata"]["name"].as_str().unwrap_or("");
-        let failed = |source| BootstrapError { what: format!("{plural} {name}"), source };
-        let api = self.client.api(flow::GROUP, "v1", plural, "");
-        let stored = api.find::<Value>(name).await.map_err(failed)?;
-        let Some(there) = stored.and_then(|stored| flow_defaults::corrected(stored, wanted)) else { return Ok(()) };
-        match api.update::<Value>(name, "", &there).await {
-            Err(error) if !error.is_conflict() => Err(failed(error)),
-            _ => Ok(()),
-        }
-    }
-
     /// The range that the cluster was made with, which is ready without anybody's doing.
     async fn service_range(&self) -> Result<(), BootstrapError> {
-        const GROUP: &str = "networking.k8s.io";
-        if !self.serves(GROUP, "v1", "servicecidrs") {
-            return Ok(());
-        }
         let network = &self.server.config.services;
         let cidr = format!("{}/{}", network.base, network.prefix);
         let object = json!({
             "apiVersion": "networking.k8s.io/v1", "kind": "ServiceCIDR", "metadata": {"name": DEFAULT_RANGE}, "spec": {"cidrs": [cidr]},
         });
-        self.ensure(GROUP, "v1", "servicecidrs", "", &object).await?;
-        let failed = |source| BootstrapError { what: format!("servicecidrs {DEFAULT_RANGE}"), source };
-        let api = self.client.api(GROUP, "v1", "servicecidrs", "");
-        let Some(mut there) = api.find::<Value>(DEFAULT_RANGE).await.map_err(failed)? else { return Ok(()) };
-        if there["status"]["conditions"].as_array().is_some_and(|conditions| !conditions.is_empty()) {
-            return Ok(());
-        }
-        there["status"] = json!({"conditions": [{
-            "type": "Ready", "status": "True", "reason": "", "message": "Kubernetes default Service CIDR is ready",
-            "lastTransitionTime": rfc3339(self.server.clock.now()),
-        }]});
-        match api.update::<Value>(DEFAULT_RANGE, "status", &there).await {
-            Err(error) if !error.is_conflict() => Err(failed(error)),
-            _ => Ok(()),
-        }
+        let mark_ready = |mut there: Value| {
+            if there["status"]["conditions"].as_array().is_some_and(|conditions| !conditions.is_empty()) {
+                return None;
+            }
+            there["status"] = json!({"conditions": [{
+                "type": "Ready", "status": "True", "reason": "", "message": "Kubernetes default Service CIDR is ready",
+                "lastTransitionTime": rfc3339(self.server.clock.now()),
+            }]});
+            Some(there)
+        };
+        self.ensure_corrected("networking.k8s.io", "servicecidrs", "", "status", &object, mark_ready).await
     }
 
     /// Where extension API servers learn whom to trust. Renewed authorities are brought up to date; what others put there stays.
     async fn authentication(&self) -> Result<(), BootstrapError> {
         const NAME: &str = "extension-apiserver-authentication";
-        let failed = |source| BootstrapError { what: format!("configmaps {NAME}"), source };
         let data = authentication_data(&self.server.config);
         let object = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": NAME, "namespace": "kube-system"}, "data": data});
-        self.ensure("", "v1", "configmaps", "kube-system", &object).await?;
-        let api = self.client.api("", "v1", "configmaps", "kube-system");
-        let Some(mut there) = api.find::<Value>(NAME).await.map_err(failed)? else { return Ok(()) };
-        if holds(&there["data"], &data) {
-            return Ok(());
-        }
-        for (key, value) in data.as_object().into_iter().flatten() {
-            there["data"][key] = value.clone();
-        }
-        match api.update::<Value>(NAME, "", &there).await {
-            Err(error) if !error.is_conflict() => Err(failed(error)),
-            _ => Ok(()),
-        }
+        let renew = |mut there: Value| {
+            if holds(&there["data"], &data) {
+                return None;
+            }
+            for (key, value) in data.as_object().into_iter().flatten() {
+                there["data"][key] = value.clone();
+            }
+            Some(there)
+        };
+        self.ensure_corrected("", "configmaps", "kube-system", "", &object, renew).await
     }
 
     /// `kube-system/wheelhouse-network`: what nodes set their network parts up with. It is made once; [`publish_pod_ranges`] adds to it.
@@ -281,18 +273,14 @@ impl<'a> Bootstrap<'a> {
         let object = json!({
             "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": NAME, "namespace": "kube-public"}, "data": {"kubeconfig": text},
         });
-        self.ensure("", "v1", "configmaps", "kube-public", &object).await?;
-        let failed = |source| BootstrapError { what: format!("configmaps {NAME}"), source };
-        let api = self.client.api("", "v1", "configmaps", "kube-public");
-        let Some(mut there) = api.find::<Value>(NAME).await.map_err(failed)? else { return Ok(()) };
-        if there["data"]["kubeconfig"] == text {
-            return Ok(());
-        }
-        there["data"]["kubeconfig"] = text.into();
-        match api.update::<Value>(NAME, "", &there).await {
-            Err(error) if !error.is_conflict() => Err(failed(error)),
-            _ => Ok(()),
-        }
+        let renew = |mut there: Value| {
+            if there["data"]["kubeconfig"] == text {
+                return None;
+            }
+            there["data"]["kubeconfig"] = text.into();
+            Some(there)
+        };
+        self.ensure_corrected("", "configmaps", "kube-public", "", &object, renew).await
     }
 
     /// `default/kubernetes`: the first address of the Service range, in front of the API address.
