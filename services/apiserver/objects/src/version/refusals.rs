@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use wheelhouse_access::audit::cut;
 use wheelhouse_base::{Clock, Timestamp};
 use wheelhouse_mvcc::{Command, Outcome, Snapshot, Txn};
 use wheelhouse_runtime::cpu_time::inherit;
@@ -193,12 +194,7 @@ fn merge(rows: &mut Vec<Row>, more: impl IntoIterator<Item = Row>, now: Timestam
 }
 
 fn shortened(text: &str) -> String {
-    let mut bytes = 0;
-    let fits = |letter: &char| {
-        bytes += letter.len_utf8();
-        bytes <= MAX_TEXT_BYTES
-    };
-    text.chars().take_while(fits).filter(|letter| !letter.is_control()).collect()
+    cut(text, MAX_TEXT_BYTES).replace(char::is_control, "")
 }
 
 #[cfg(test)]
