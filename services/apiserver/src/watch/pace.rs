@@ -27,7 +27,8 @@ const PAUSE_ON_ONE_CORE: Duration = Duration::from_micros(2500);
 /// An event waits half of this on average, which is less than kube-apiserver takes under such a load.
 const MAX_PAUSE: Duration = Duration::from_millis(40);
 
-static CORES: LazyLock<u32> = LazyLock::new(|| u32::try_from(std::thread::available_parallelism().map_or(1, NonZero::get)).unwrap_or(u32::MAX));
+pub(super) static CORES: LazyLock<u32> =
+    LazyLock::new(|| u32::try_from(std::thread::available_parallelism().map_or(1, NonZero::get)).unwrap_or(u32::MAX));
 
 /// Counts the busy watches of one replica.
 pub struct Pace {

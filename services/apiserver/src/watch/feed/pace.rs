@@ -1,19 +1,14 @@
 //! Decides when a feed's batches are cut and delivered, so that thousands of subscribers take a small and even share of the processor.
 
-use std::num::NonZero;
-use std::sync::LazyLock;
 use std::time::Duration;
 
 use wheelhouse_objects::resource::Resource;
 
+use crate::watch::pace::CORES;
+
 /// The least interval between two batches, for each subscriber and divided by the host's cores. A delivery costs host and endpoint about 120 µs, so
 /// a busy feed takes a little over 1 % of the machine.
 const PACE_ON_ONE_CORE: Duration = Duration::from_millis(10);
-
-static PACE: LazyLock<Duration> = LazyLock::new(|| {
-    let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
-    PACE_ON_ONE_CORE / u32::try_from(cores).unwrap_or(u32::MAX)
-});
 
 /// A NetworkPolicy races with the pods that are created after it, and policies change rarely.
 const POLICY_PACE: Duration = Duration::from_micros(200);
@@ -33,7 +28,8 @@ pub struct Pace(Duration);
 
 impl Pace {
     pub fn of(resource: &Resource) -> Self {
-        Self(if resource.is("networking.k8s.io", "networkpolicies") { POLICY_PACE.min(*PACE) } else { *PACE })
+        let pace = PACE_ON_ONE_CORE / *CORES;
+        Self(if resource.is("networking.k8s.io", "networkpolicies") { POLICY_PACE.min(pace) } else { pace })
     }
 
     /// The least time between two batches.
