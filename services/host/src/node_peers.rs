@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncWrite, AsyncWriteExt, BufStream};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
-use tokio_rustls::TlsConnector;
+use tokio_rustls::{Connect, TlsConnector};
 use wheelhouse_apiserver::Peers;
 use wheelhouse_apiserver::nodes::Stream;
 use wheelhouse_apiserver::nodes::tunnels::DialError;
@@ -98,12 +98,12 @@ async fn write_line(stream: &mut (impl AsyncWrite + Unpin), value: &impl Seriali
     stream.flush().await
 }
 
-/// How this host reaches others' tunnels; shared by its replicas.
+/// How this host reaches the peers ports of other hosts.
 #[derive(Clone)]
 pub struct PeerDialer {
     pub routes: Routes,
     pub base_domain: String,
-    /// Offers [`ALPN`].
+    /// Offers one protocol, such as [`ALPN`].
     pub tls: Arc<ClientConfig>,
 }
 
@@ -134,15 +134,23 @@ impl Peers for ReplicaPeers {
 }
 
 impl PeerDialer {
-    async fn ask(&self, host: &HostName, ask: &Ask) -> io::Result<(Box<dyn Stream>, Answer)> {
-        let known = self.routes.hosts().into_iter().find(|known| known.name == *host);
-        let address = known.ok_or_else(|| io::Error::other("unknown host"))?.peers;
+    /// Opens a TCP connection to a current or former host, and returns the TLS handshake for the caller to await.
+    pub(crate) async fn connect(&self, host: &HostName, ack_timeout: Option<Duration>) -> io::Result<Connect<TcpStream>> {
+        let address = self.routes.peers_address(host).ok_or_else(|| io::Error::other("unknown host"))?;
         let name = ServerName::try_from(host_server_name(host, &self.base_domain)).map_err(io::Error::other)?;
-        let connecting = async {
-            let tcp = TcpStream::connect(&address).await?;
-            tcp.set_nodelay(true)?;
-            TlsConnector::from(Arc::clone(&self.tls)).connect(name, tcp).await
-        };
+        let tcp = TcpStream::connect(&address).await?;
+        tcp.set_nodelay(true)?;
+        if ack_timeout.is_some() {
+            socket2::SockRef::from(&tcp).set_tcp_user_timeout(ack_timeout)?;
+        }
+        Ok(TlsConnector::from(Arc::clone(&self.tls)).connect(name, tcp))
+    }
+
+    async fn ask(&self, host: &HostName, ask: &Ask) -> io::Result<(Box<dyn Stream>, Answer)> {
+        if !self.routes.hosts().iter().any(|known| known.name == *host) {
+            return Err(io::Error::other("unknown host"));
+        }
+        let connecting = async { self.connect(host, None).await?.await };
         let stream = tokio::time::timeout(CONNECT_TIME, connecting).await.map_err(|_| io::ErrorKind::TimedOut)??;
         let mut stream = BufStream::new(stream);
         let answering = async {

@@ -26,12 +26,8 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use parking_lot::{Mutex, RwLock};
 use rustls::ClientConfig;
-use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
-use tokio_rustls::TlsConnector;
 pub use wheelhouse_audit_leader::calls::{Call, CallError, Refusal};
-use wheelhouse_base::routes::host_server_name;
 use wheelhouse_base::{ClusterId, HostName};
 
 use crate::node_peers::PeerDialer;
@@ -147,11 +143,8 @@ impl PeerCalls {
     }
 
     async fn dial(&self, host: &HostName) -> io::Result<Sender> {
-        let address = self.dialer.routes.peers_address(host).ok_or_else(|| io::Error::other("unknown host"))?;
-        let name = ServerName::try_from(host_server_name(host, &self.dialer.base_domain)).map_err(io::Error::other)?;
-        let tcp = TcpStream::connect(&address).await?;
-        tcp.set_nodelay(true)?;
-        handshake(TlsConnector::from(Arc::clone(&self.dialer.tls)).connect(name, tcp).await?).await
+        let stream = self.dialer.connect(host, None).await?.await?;
+        handshake(stream).await
     }
 }
 

@@ -19,18 +19,16 @@ use std::time::{Duration, Instant};
 use bytes::{Buf, Bytes, BytesMut};
 use parking_lot::Mutex;
 use rustls::ClientConfig;
-use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
-use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use wheelhouse_base::HostName;
-use wheelhouse_base::routes::host_server_name;
 use wheelhouse_replication::{BEAT_ACK_TIMEOUT, FrameReceiver, MAX_FRAME_BYTES, NotSent, PeerTransport};
 use wheelhouse_runtime::{Stop, Tasks, boxed};
 
 use crate::membership_checks::witness::Witness;
+use crate::node_peers::PeerDialer;
 use crate::routes::Routes;
 
 pub const ALPN: &[u8] = b"wheelhouse-raft/1";
@@ -62,9 +60,7 @@ const MIN_READ: usize = 16 * 1024;
 
 pub struct MtlsTransport {
     pub(crate) witness: Arc<Witness>,
-    routes: Routes,
-    base_domain: String,
-    tls: Arc<ClientConfig>,
+    dialer: PeerDialer,
     tasks: Tasks,
     receiver: OnceLock<Weak<dyn FrameReceiver>>,
     writers: Mutex<HashMap<(HostName, Lane), Writer>>,
@@ -96,7 +92,7 @@ enum Writer {
 impl MtlsTransport {
     /// `routes` knows hosts' addresses.
     pub fn new(routes: Routes, base_domain: String, tls: Arc<ClientConfig>, witness: Arc<Witness>, tasks: Tasks) -> Arc<Self> {
-        Arc::new(Self { witness, routes, base_domain, tls, tasks, receiver: OnceLock::new(), writers: Mutex::default() })
+        Arc::new(Self { witness, dialer: PeerDialer { routes, base_domain, tls }, tasks, receiver: OnceLock::new(), writers: Mutex::default() })
     }
 
     fn receiver(&self) -> Option<Arc<dyn FrameReceiver>> {
@@ -132,14 +128,7 @@ impl MtlsTransport {
     async fn dial(&self, host: &HostName, lane: Lane) -> io::Result<TlsStream<TcpStream>> {
         // Votes and acknowledgements leave on this connection too.
         self.witness.clear_with(host).await?;
-        let address = self.routes.peers_address(host).ok_or_else(|| io::Error::other("unknown host"))?;
-        let name = ServerName::try_from(host_server_name(host, &self.base_domain)).map_err(io::Error::other)?;
-        let connecting = async {
-            let tcp = TcpStream::connect(&address).await?;
-            tcp.set_nodelay(true)?;
-            socket2::SockRef::from(&tcp).set_tcp_user_timeout(Some(lane.ack_timeout()))?;
-            TlsConnector::from(Arc::clone(&self.tls)).connect(name, tcp).await
-        };
+        let connecting = async { self.dialer.connect(host, Some(lane.ack_timeout())).await?.await };
         tokio::time::timeout(CONNECT_TIME, connecting).await.map_err(|_| io::ErrorKind::TimedOut)?
     }
 

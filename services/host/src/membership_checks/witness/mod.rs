@@ -20,15 +20,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use rustls::pki_types::ServerName;
 use rustls::{AlertDescription, ClientConfig};
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::sync::{Notify, watch};
-use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
-use wheelhouse_base::routes::host_server_name;
 use wheelhouse_base::{Clock, HostName, SystemClock, Timestamp};
 use wheelhouse_rocks::HostDisk;
 use wheelhouse_runtime::Stop;
@@ -36,6 +33,7 @@ use wheelhouse_runtime::Stop;
 use self::ledger::{Ledger, Report};
 use crate::directory::{Directory, HostFile};
 use crate::join::{read_message, write_message};
+use crate::node_peers::PeerDialer;
 use crate::registration::Vitals;
 use crate::routes::Routes;
 
@@ -69,11 +67,10 @@ struct Response {
 /// Both roles of a host: it reports its own disk, and remembers the others'.
 pub struct Witness {
     directory: Directory,
-    host: HostFile,
+    name: HostName,
     run: String,
     disk: Arc<HostDisk>,
-    routes: Routes,
-    tls: Arc<ClientConfig>,
+    dialer: PeerDialer,
     ledger: Mutex<Ledger>,
     /// Hosts that had no objection to this disk.
     cleared: Mutex<BTreeSet<HostName>>,
@@ -100,11 +97,10 @@ impl Witness {
         let (cleared, uncalled) = (Mutex::default(), Mutex::default());
         Arc::new(Self {
             directory,
-            host,
+            name: host.name,
             run,
             disk,
-            routes,
-            tls,
+            dialer: PeerDialer { routes, base_domain: host.base_domain, tls },
             ledger,
             cleared,
             objector: watch::Sender::new(None),
@@ -160,7 +156,7 @@ impl Witness {
     /// Reports to every known host once, and updates whether this host is reachable.
     pub async fn round(&self, links: &mut Links, vitals: &watch::Sender<Vitals>) {
         let mut open = std::mem::take(&mut links.0);
-        let others = self.routes.hosts().into_iter().filter(|other| other.name != self.host.name);
+        let others = self.dialer.routes.hosts().into_iter().filter(|other| other.name != self.name);
         let calls: Vec<_> = others.map(|other| (other.name, other.peers)).map(|peer| (open.remove(&peer), peer)).collect();
         let calls = calls.into_iter().map(|(link, (host, address))| async move {
             let link = self.call(&host, link).await.ok()??;
@@ -235,11 +231,8 @@ impl Witness {
     }
 
     async fn connect(&self, host: &HostName) -> io::Result<TlsStream<TcpStream>> {
-        let address = self.routes.peers_address(host).ok_or_else(|| io::Error::other("unknown host"))?;
-        let name = ServerName::try_from(host_server_name(host, &self.host.base_domain)).map_err(io::Error::other)?;
-        let tcp = TcpStream::connect(&address).await?;
-        tcp.set_nodelay(true)?;
-        let connected = TlsConnector::from(Arc::clone(&self.tls)).connect(name, tcp).await;
+        let handshake = self.dialer.connect(host, None).await?;
+        let connected = handshake.await;
         let cause = connected.as_ref().err().and_then(|error| error.get_ref()?.downcast_ref::<rustls::Error>());
         if let Some(error @ rustls::Error::InvalidCertificate(_)) = cause {
             if self.unverified.lock().insert(host.clone()) {
