@@ -16,7 +16,7 @@ use wheelhouse_client::{Client, HttpsTransport, PatchKind, Target, TlsOptions};
 use wheelhouse_controllers::effects::EffectHandler;
 use wheelhouse_kinds::fleet::SYSTEM_NAMESPACE;
 use wheelhouse_kinds::plan::{Effect, EffectKind};
-use wheelhouse_pki::{ClusterBundle, Credential, Kubeconfig, SealingKey, SharedKey, Subject};
+use wheelhouse_pki::{AuthorityError, ClusterBundle, Credential, Kubeconfig, SealingKey, SharedKey, Subject};
 
 use crate::import::SealedKeys;
 use crate::key_pool::KeyPool;
@@ -87,16 +87,9 @@ impl FleetEffects {
         let input = Reach::deserialize(input).map_err(text)?;
         let bundle = self.bundle(&input.cluster).await?;
         let now = self.clock.now();
-        let (certificate, key) = bundle.issue_client(Subject::new(NODE_GROUPS_USER, &[]), ACCESS_LIFE, now).map_err(text)?;
-        let config = Kubeconfig {
-            name: input.cluster.to_string(),
-            user: NODE_GROUPS_USER.to_owned(),
-            server: input.endpoint,
-            tls_server_name: input.server_name,
-            ca_certificate: bundle.trusted_cas(),
-            credential: Credential::Certificate { certificate, key },
-        };
-        Ok(json!({"kubeconfig": STANDARD.encode(config.render()), "expires": now.plus(ACCESS_LIFE).as_secs()}))
+        let subject = Subject::new(NODE_GROUPS_USER, &[]);
+        let config = issue_kubeconfig(&bundle, subject, ACCESS_LIFE, now, &input.endpoint, input.server_name).map_err(text)?;
+        Ok(json!({"kubeconfig": STANDARD.encode(config), "expires": now.plus(ACCESS_LIFE).as_secs()}))
     }
 
     async fn prove(&self, input: &Value) -> Result<Value, String> {
@@ -139,6 +132,22 @@ pub async fn write_proof(bundle: &ClusterBundle, endpoint: &str, server_name: St
         return Err("readiness probe read a different value than it wrote".to_owned());
     }
     read["metadata"]["resourceVersion"].as_str().unwrap_or_default().parse().map_err(text)
+}
+
+/// Issues a client certificate of the bundle's cluster, and returns a kubeconfig with it.
+pub fn issue_kubeconfig(
+    bundle: &ClusterBundle,
+    subject: Subject,
+    life: Duration,
+    now: Timestamp,
+    endpoint: &str,
+    tls_server_name: String,
+) -> Result<String, AuthorityError> {
+    let user = subject.common_name.clone();
+    let (certificate, key) = bundle.issue_client(subject, life, now)?;
+    let credential = Credential::Certificate { certificate, key };
+    let name = bundle.cluster.to_string();
+    Ok(Kubeconfig { name, user, server: endpoint.to_owned(), tls_server_name, ca_certificate: bundle.trusted_cas(), credential }.render())
 }
 
 /// A bundle as its Secret holds it.

@@ -6,6 +6,7 @@ use anyhow::Context;
 use wheelhouse_base::{Clock, ClusterId, ReplicaId, SystemClock, Timestamp};
 use wheelhouse_client::kubeconfig::Connection;
 use wheelhouse_fleet::bootstrap::{self, TENANT_API_USER};
+use wheelhouse_fleet::effects::issue_kubeconfig;
 use wheelhouse_fleet::names::{CLUSTER_ADMINS_GROUP, NODE_GROUPS_USER, OPERATORS_GROUP};
 use wheelhouse_kinds::fleet::cluster::{ClusterKind, Member};
 use wheelhouse_kinds::fleet::control_plane_replica::{ClusterRef, ReplicaSpec};
@@ -179,17 +180,9 @@ pub fn cluster_admin(directory: &Directory, host: &HostFile, cluster: &ClusterId
     let file = replicas.values().find(|r| r.spec.cluster_id == *cluster).with_context(|| format!("no replica of {cluster} is on this host"))?;
     let bundle = file.bundle(&directory.keys()?).map_err(anyhow::Error::msg)?;
     let subject = Subject::new("wheelhouse:operator", &[CLUSTER_ADMINS_GROUP]);
-    let (certificate, key) = bundle.issue_client(subject.clone(), life, SystemClock.now())?;
-    let config = Kubeconfig {
-        name: cluster.to_string(),
-        user: subject.common_name,
-        server: host.endpoint.clone(),
-        tls_server_name: format!("{cluster}.{}", host.base_domain),
-        ca_certificate: bundle.trusted_cas(),
-        credential: Credential::Certificate { certificate, key },
-    };
+    let config = issue_kubeconfig(&bundle, subject, life, SystemClock.now(), &host.endpoint, format!("{cluster}.{}", host.base_domain))?;
     let file = out.file_name().context("--out must be a file name")?.to_string_lossy();
-    Directory::new(out.parent().unwrap_or(directory.root())).write_text(&file, &config.render())?;
+    Directory::new(out.parent().unwrap_or(directory.root())).write_text(&file, &config)?;
     Ok(())
 }
 

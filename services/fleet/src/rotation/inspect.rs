@@ -9,10 +9,11 @@ use wheelhouse_access::token::{Issuer, SigningKey};
 use wheelhouse_base::Timestamp;
 use wheelhouse_client::{Client, ListOptions, kubeconfig};
 use wheelhouse_kinds::core::secret::{bootstrap_token, types};
-use wheelhouse_pki::{CertificateInfo, ClusterBundle, Credential, KeyKind, Kubeconfig, Subject, certificates_from_pem, spki_hash};
+use wheelhouse_pki::{CertificateInfo, ClusterBundle, KeyKind, Subject, certificates_from_pem, spki_hash};
 
 use super::dependents;
 use crate::cluster::Settings;
+use crate::effects::issue_kubeconfig;
 use crate::names::{CLUSTER_ADMINS_GROUP, OPERATORS_GROUP};
 
 const USER: &str = "wheelhouse:key-rotation";
@@ -114,16 +115,9 @@ impl Inspector<'_> {
     fn client(&self) -> anyhow::Result<Client> {
         let cluster = &self.bundle.cluster;
         let group = if cluster.is_system() { OPERATORS_GROUP } else { CLUSTER_ADMINS_GROUP };
-        let (certificate, key) = self.bundle.issue_client(Subject::new(USER, &[group]), CERTIFICATE_LIFE, self.now)?;
-        let config = Kubeconfig {
-            name: cluster.to_string(),
-            user: USER.to_owned(),
-            server: self.settings.endpoint.clone(),
-            tls_server_name: format!("{cluster}.{}", self.settings.base_domain),
-            ca_certificate: self.bundle.trusted_cas(),
-            credential: Credential::Certificate { certificate, key },
-        };
-        Ok(kubeconfig::client(&config.render())?.user_agent("wheelhouse-key-rotation").patient(RETRY_FOR))
+        let server_name = format!("{cluster}.{}", self.settings.base_domain);
+        let config = issue_kubeconfig(self.bundle, Subject::new(USER, &[group]), CERTIFICATE_LIFE, self.now, &self.settings.endpoint, server_name)?;
+        Ok(kubeconfig::client(&config)?.user_agent("wheelhouse-key-rotation").patient(RETRY_FOR))
     }
 }
 
