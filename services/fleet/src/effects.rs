@@ -99,7 +99,7 @@ impl FleetEffects {
     }
 
     async fn bundle(&self, cluster: &ClusterId) -> Result<ClusterBundle, String> {
-        let secret: Value = self.system.api("", "v1", "secrets", SYSTEM_NAMESPACE).get(&bundle_name(cluster)).await.map_err(|e| chain_text(&e))?;
+        let secret: Value = self.system.api("", "v1", "secrets", SYSTEM_NAMESPACE).get(&bundle_name(cluster)).await.map_err(text)?;
         unwrap_bundle(&secret, cluster, &self.operator_key.get())
     }
 }
@@ -123,11 +123,11 @@ pub async fn write_proof(bundle: &ClusterBundle, endpoint: &str, server_name: St
     let written: Result<Value, _> = configmaps.patch(PROOF_OBJECT, "", PatchKind::Merge, "", &body).await;
     if let Err(error) = written {
         if !error.is_not_found() {
-            return Err(format!("readiness probe failed to write: {}", chain_text(&error)));
+            return Err(format!("readiness probe failed to write: {}", text(error)));
         }
-        configmaps.create::<Value>(&body).await.map_err(|e| format!("readiness probe failed to write: {}", chain_text(&e)))?;
+        configmaps.create::<Value>(&body).await.map_err(|e| format!("readiness probe failed to write: {}", text(e)))?;
     }
-    let read: Value = configmaps.get(PROOF_OBJECT).await.map_err(|e| format!("readiness probe failed to read: {}", chain_text(&e)))?;
+    let read: Value = configmaps.get(PROOF_OBJECT).await.map_err(|e| format!("readiness probe failed to read: {}", text(e)))?;
     if read["data"]["written"] != stamp.as_str() {
         return Err("readiness probe read a different value than it wrote".to_owned());
     }
@@ -162,18 +162,8 @@ pub fn unwrap_bundle(secret: &Value, cluster: &ClusterId, operator_key: &Sealing
     ClusterBundle::unwrap(&wrapped, cluster, operator_key).map_err(text)
 }
 
-fn text(error: impl std::error::Error) -> String {
-    chain_text(&error)
-}
-
 /// An error with its sources, which this crate's callers show in a condition.
-fn chain_text(error: &dyn std::error::Error) -> String {
-    let mut out = error.to_string();
-    let mut source = error.source();
-    while let Some(inner) = source {
-        out.push_str(": ");
-        out.push_str(&inner.to_string());
-        source = inner.source();
-    }
-    out
+fn text(error: impl Into<anyhow::Error>) -> String {
+    let error: anyhow::Error = error.into();
+    format!("{error:#}")
 }

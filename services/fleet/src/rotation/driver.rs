@@ -5,8 +5,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use futures::future::BoxFuture;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -24,7 +22,7 @@ use super::progress::{Obstacles, Progress};
 use super::published::Published;
 use super::{KeyStatus, PENDING_LABEL, Phase, Request, Revisions, STATUS, Status, operator, rollout};
 use crate::cluster::Settings;
-use crate::effects::unwrap_bundle;
+use crate::effects::{unwrap_bundle, wrap_bundle};
 use crate::names::{BUNDLE_KEY, CLUSTER_LABEL, NODE_GROUP_ACCESS_NAMESPACE, bundle_name};
 
 /// Bounds of the pause between steps. It is a tenth of the time since the last change: a restart takes a second, but a node can be down for days.
@@ -179,7 +177,7 @@ impl Driver {
         let mut patch = status_patch(secret, &after.status, done);
         let (cluster, rotated) = (&after.bundle.cluster, after.bundle != before.bundle);
         if rotated {
-            patch["data"] = json!({BUNDLE_KEY: STANDARD.encode(after.bundle.wrap(&self.operator_key.get())?)});
+            patch["data"] = json!({BUNDLE_KEY: wrap_bundle(&after.bundle, &self.operator_key.get()).map_err(anyhow::Error::msg)?});
         }
         if let Some(published) = Published::of(secret) {
             published.following(&after.bundle, self.clock.now())?.add_to(&mut patch, secret);

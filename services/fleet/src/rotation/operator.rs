@@ -23,7 +23,7 @@ use wheelhouse_pki::{Handover, KeyPair, Stage};
 
 use super::driver::{MANAGER, status_patch};
 use super::{Action, Driver, KeyStatus, Phase, Request, Status};
-use crate::effects::unwrap_bundle;
+use crate::effects::{unwrap_bundle, wrap_bundle};
 use crate::names::{BUNDLE_KEY, BUNDLE_TYPE, CLUSTER_LABEL};
 
 /// In `wheelhouse-system`. The tenant API reads its handover too.
@@ -145,7 +145,7 @@ impl Driver {
                 unreadable.push(format!("Secret {SYSTEM_NAMESPACE}/{name}, which neither operator key decrypts"));
                 continue;
             };
-            let data = json!({BUNDLE_KEY: STANDARD.encode(bundle.wrap(&keys.new)?)});
+            let data = json!({BUNDLE_KEY: wrap_bundle(&bundle, &keys.new).map_err(anyhow::Error::msg)?});
             let patch = json!({"metadata": {"resourceVersion": metadata["resourceVersion"]}, "data": data});
             secrets.patch::<Value>(name, "", PatchKind::Merge, MANAGER, &patch).await?;
         }
