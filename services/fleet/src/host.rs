@@ -95,15 +95,7 @@ impl Reconciler for HostReconciler {
                 strategy: PatchStrategy::Merge,
                 patch,
             });
-            plan.events.push(EventNote {
-                api_version: wheelhouse_kinds::fleet::API_VERSION.to_owned(),
-                kind: "Host".to_owned(),
-                key: key.clone(),
-                uid: host.uid().to_owned(),
-                kind_of_event: EventType::Warning,
-                reason: "HostNotReady".to_owned(),
-                message,
-            });
+            plan.events.push(EventNote::about::<Host>(&host.metadata, EventType::Warning, "HostNotReady", message));
         }
         plan
     }

@@ -11,7 +11,7 @@ use serde_json::json;
 use wheelhouse_kinds::fleet::conditions::{self, READY, Reading, reason};
 use wheelhouse_kinds::fleet::tenant::FINALIZER;
 use wheelhouse_kinds::fleet::{Tenant, tenant_namespace, tenant_of_namespace};
-use wheelhouse_kinds::plan::{DeleteOptions, Operation, PatchStrategy, Plan};
+use wheelhouse_kinds::plan::{Operation, PatchStrategy, Plan};
 use wheelhouse_kinds::reconciler::{Context, Reconciler, Trigger};
 use wheelhouse_kinds::view::{Key, ObjectChange, View};
 
@@ -57,8 +57,7 @@ impl Reconciler for TenantReconciler {
         if tenant.is_deleting() {
             match existing {
                 Some(existing) if existing.metadata.deletion_timestamp.is_none() => {
-                    let options = DeleteOptions { uid: existing.metadata.uid.clone(), ..DeleteOptions::default() };
-                    plan.operations.push(Operation::Delete { resource: NAMESPACES, key: Key::cluster(namespace.as_str()), options });
+                    plan.operations.push(Operation::delete::<Namespace>(&existing.metadata));
                 }
                 Some(_) => {}
                 None if tenant.has_finalizer(FINALIZER) => {

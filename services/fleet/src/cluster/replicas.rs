@@ -11,7 +11,7 @@ use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
 use wheelhouse_kinds::fleet::conditions::{self, READY, reason};
 use wheelhouse_kinds::fleet::control_plane_replica::{ClusterRef, FINALIZER, ReplicaSpec, Role};
 use wheelhouse_kinds::fleet::{ControlPlaneReplica, Object, SYSTEM_NAMESPACE};
-use wheelhouse_kinds::plan::{DeleteOptions, Operation, PatchStrategy, Plan};
+use wheelhouse_kinds::plan::{Operation, PatchStrategy, Plan};
 use wheelhouse_kinds::view::{Key, View};
 
 use super::{REPLACE_FAULTED_AFTER, Subject, difference, founding, restores, upgrades};
@@ -163,8 +163,7 @@ fn annotations(settings: &ClusterSettings, restore_author: Option<&str>) -> BTre
 }
 
 pub(super) fn delete(replica: &ControlPlaneReplica) -> Operation {
-    let options = DeleteOptions { uid: replica.metadata.uid.clone(), ..DeleteOptions::default() };
-    Operation::Delete { resource: REPLICAS, key: Key::new(SYSTEM_NAMESPACE, replica.name()), options }
+    Operation::delete::<ControlPlaneReplica>(&replica.metadata)
 }
 
 /// Lets a deleted replica go whose host will not say that it is destroyed: the host is deleted, or silent for so long that it is given up. Should it

@@ -7,7 +7,6 @@ use wheelhouse_kinds::fleet::cluster::{ClusterStatus, MemberStatus, storage_quot
 use wheelhouse_kinds::fleet::conditions::{self, ARCHIVED, DEGRADED, PLACED, PROGRESSING, READY, Reading, WITHIN_LIMITS, WITHIN_QUOTA, reason};
 use wheelhouse_kinds::plan::{Effect, EffectKind, EventNote, EventType, Operation, Plan};
 use wheelhouse_kinds::reconciler::Context;
-use wheelhouse_kinds::view::Key;
 
 use super::{Memory, RETRY, Subject, health, limits, replicas, restores, upgrades};
 use crate::placement::Placement;
@@ -221,24 +220,12 @@ fn event(cluster: &Cluster, old: &[Condition], new: &[Condition]) -> Option<Even
         return turned(DEGRADED).or(turned(WITHIN_QUOTA)).or(turned(WITHIN_LIMITS)).or(behind).map(|limit| warning(cluster, &limit.reason, &limit.message));
     };
     match ready.status.as_str() {
-        "True" => Some(note(cluster, EventType::Normal, "Ready", "readiness probe through the endpoint succeeded")),
+        "True" => Some(EventNote::about::<Cluster>(&cluster.metadata, EventType::Normal, "Ready", "readiness probe through the endpoint succeeded")),
         _ if ready.reason == reason::NOT_PROVEN => None,
         _ => Some(warning(cluster, &ready.reason, &ready.message)),
     }
 }
 
 pub(super) fn warning(cluster: &Cluster, reason: &str, message: &str) -> EventNote {
-    note(cluster, EventType::Warning, reason, message)
-}
-
-fn note(cluster: &Cluster, kind: EventType, reason: &str, message: &str) -> EventNote {
-    EventNote {
-        api_version: wheelhouse_kinds::fleet::API_VERSION.to_owned(),
-        kind: "Cluster".to_owned(),
-        key: Key::new(cluster.namespace(), cluster.name()),
-        uid: cluster.uid().to_owned(),
-        kind_of_event: kind,
-        reason: reason.to_owned(),
-        message: message.to_owned(),
-    }
+    EventNote::about::<Cluster>(&cluster.metadata, EventType::Warning, reason, message)
 }
