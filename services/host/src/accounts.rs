@@ -78,12 +78,7 @@ impl Accounts {
     /// The account of a namespace. It may get its settings later.
     pub fn of(&self, namespace: &str) -> Arc<Account> {
         let mut known = self.known.lock();
-        if let Some(account) = known.get(namespace) {
-            return Arc::clone(account);
-        }
-        let account = Arc::new(Account::new(namespace, Arc::clone(&self.keys)));
-        known.insert(namespace.to_owned(), Arc::clone(&account));
-        account
+        Arc::clone(known.entry(namespace.to_owned()).or_insert_with(|| Arc::new(Account::new(namespace, Arc::clone(&self.keys)))))
     }
 
     /// Puts all of the system cluster's settings into force.

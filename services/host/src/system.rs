@@ -85,7 +85,7 @@ impl Transport for SystemTransport {
             Err(TransportError::Connect { address: "system API".into(), source: std::io::Error::other("no known host serves the system API") });
         for address in self.candidates() {
             let sent = match self.transport(&address) {
-                Ok(transport) => match tokio::time::timeout(ANSWER_TIME, transport.send(clone(&request))).await {
+                Ok(transport) => match tokio::time::timeout(ANSWER_TIME, transport.send(request.clone())).await {
                     Ok(sent) => sent,
                     Err(_) => Err(TransportError::Timeout(ANSWER_TIME)),
                 },
@@ -105,13 +105,4 @@ impl Transport for SystemTransport {
         }
         last
     }
-}
-
-fn clone(request: &Request<Bytes>) -> Request<Bytes> {
-    let mut copy = Request::new(request.body().clone());
-    *copy.method_mut() = request.method().clone();
-    *copy.uri_mut() = request.uri().clone();
-    *copy.headers_mut() = request.headers().clone();
-    *copy.extensions_mut() = request.extensions().clone();
-    copy
 }

@@ -38,10 +38,7 @@ pub async fn run(replica: Arc<Replica>, mut stop: Stop) {
     if replica.id.cluster.is_system() {
         return;
     }
-    tokio::select! {
-        () = stop.stopped() => {}
-        () = sample_forever(&replica) => {}
-    }
+    stop.or(sample_forever(&replica)).await;
 }
 
 async fn sample_forever(replica: &Replica) {
