@@ -220,7 +220,7 @@ impl Directory {
 
     /// The hosts that were known last; none if that was never written.
     pub fn hosts(&self) -> Result<Vec<KnownHost>, DirectoryError> {
-        if self.path("hosts.json").exists() { self.read_json("hosts.json") } else { Ok(Vec::new()) }
+        self.read_json_or_default("hosts.json")
     }
 
     pub fn write_hosts(&self, hosts: &[KnownHost]) -> Result<(), DirectoryError> {
@@ -292,6 +292,11 @@ impl Directory {
             _ => {}
         }
         serde_json::from_value(value).map_err(|e| self.malformed(name, e))
+    }
+
+    /// Returns the default only if the file does not exist.
+    pub(crate) fn read_json_or_default<T: DeserializeOwned + Default>(&self, name: &str) -> Result<T, DirectoryError> {
+        if self.path(name).exists() { self.read_json(name) } else { Ok(T::default()) }
     }
 
     pub(crate) fn write_json(&self, name: &str, value: &impl Serialize) -> Result<(), DirectoryError> {

@@ -48,7 +48,7 @@ pub struct Follower {
 
 /// The service's settings as this host knows them, for a host that joins.
 pub(crate) fn known(directory: &Directory) -> Option<Settings> {
-    load(directory).ok()?.service
+    directory.read_json_or_default::<Saved>(FILE).ok()?.service
 }
 
 /// Saves the settings that came with the answer to a join.
@@ -56,14 +56,10 @@ pub(crate) fn inherit(directory: &Directory, service: Option<Settings>) -> Resul
     directory.write_json(FILE, &Saved { service, agreed: None })
 }
 
-fn load(directory: &Directory) -> Result<Saved, DirectoryError> {
-    if directory.path(FILE).exists() { directory.read_json(FILE) } else { Ok(Saved::default()) }
-}
-
 impl Follower {
     /// Opens the archive that the flags name, or else the service's. `service` is the hash of the service's CA.
     pub fn start(directory: &Directory, flags: &Run, service: String) -> anyhow::Result<(Self, Option<Backups>)> {
-        let mut saved = load(directory)?;
+        let mut saved: Saved = directory.read_json_or_default(FILE)?;
         let given = of_flags(flags)?;
         let has_flags = given.is_some();
         if saved.service.is_none() && has_flags {

@@ -31,7 +31,7 @@ pub(crate) enum EnrolmentError {
 /// Returns this host's object, and creates it if the host has never had one.
 pub(crate) async fn own_object(system: &Client, directory: &Directory, name: &str, spec: &HostSpec) -> Result<Host, EnrolmentError> {
     let hosts = system.api(GROUP, VERSION, "hosts", "");
-    let Enrolment { uid } = if directory.path(FILE).exists() { directory.read_json(FILE)? } else { Enrolment::default() };
+    let Enrolment { uid } = directory.read_json_or_default(FILE)?;
     let host: Host = match hosts.find::<Host>(name).await? {
         Some(host) if is_own(&host, &uid, &spec.addresses) => host,
         None if uid.is_empty() => hosts.create(&Host::new("Host", "", name, spec.clone())).await?,
