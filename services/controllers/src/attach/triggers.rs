@@ -31,7 +31,7 @@ fn differences<T: PartialEq>(change: &ObjectChange, read: impl Fn(&Record) -> Op
 
 fn of_pod(_: &View, change: &ObjectChange) -> Vec<Key> {
     let placement = |record: &Record| {
-        let pod = Some(record).filter(|record| !record.pod().claims.is_empty())?.typed::<Pod>().filter(|pod| volume::needs_claims(pod))?;
+        let pod = volume::claim_user(record)?;
         Some((Key::cluster(state::node(&pod)), record.uid().to_owned()))
     };
     differences(change, placement).into_iter().map(|(node, _)| node).collect()
@@ -66,7 +66,7 @@ fn of_attachment(view: &View, change: &ObjectChange) -> Vec<Key> {
 }
 
 fn nodes_using(view: &View, namespace: &str, claim: &str) -> Vec<Key> {
-    let pods = view.indexed(&ResourceName::of::<Pod>(), Term::Claim { namespace, name: claim }).filter_map(|record| record.typed::<Pod>());
-    let users = pods.filter(|pod| volume::needs_claims(pod) && volume::uses_claim(pod, claim));
+    let pods = view.indexed(&ResourceName::of::<Pod>(), Term::Claim { namespace, name: claim });
+    let users = pods.filter(|record| record.pod().claims.iter().any(|name| name == claim)).filter_map(|record| volume::claim_user(record));
     users.map(|pod| Key::cluster(state::node(&pod))).collect()
 }

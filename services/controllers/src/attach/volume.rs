@@ -1,15 +1,14 @@
 //! CSI volumes: their names, and which pods need them attached.
 
 use std::collections::BTreeMap;
-use std::fmt::Write;
 use std::sync::Arc;
 
-use aws_lc_rs::digest::{SHA256, digest};
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, Pod, Volume};
 use k8s_openapi::api::storage::v1::{CSIDriver, VolumeAttachment};
 use wheelhouse_kinds::core::pod::state;
 use wheelhouse_kinds::validation::{items, text};
-use wheelhouse_kinds::view::View;
+use wheelhouse_kinds::view::{Record, View};
+use wheelhouse_pki::sha256_hex;
 
 const UNIQUE_NAME_PREFIX: &str = "kubernetes.io/csi/";
 
@@ -45,11 +44,7 @@ impl VolumeId {
 
     /// The name of the VolumeAttachment. Kubelets compute the same.
     pub fn attachment_name(&self, node: &str) -> String {
-        let mut name = "csi-".to_owned();
-        for byte in digest(&SHA256, [&self.handle, &self.driver, node].concat().as_bytes()).as_ref() {
-            let _ = write!(name, "{byte:02x}");
-        }
-        name
+        format!("csi-{}", sha256_hex([&self.handle, &self.driver, node].concat().as_bytes()))
     }
 }
 
@@ -73,8 +68,7 @@ impl Demand {
 /// The volumes that must be attached to a node.
 pub fn demands(view: &View, node: &str) -> BTreeMap<VolumeId, Demand> {
     let mut demands = BTreeMap::new();
-    let with_claims = view.pod_records_on_node(node).filter(|record| !record.pod().claims.is_empty());
-    for pod in with_claims.filter_map(|record| record.typed::<Pod>()).filter(|pod| needs_claims(pod)) {
+    for pod in view.pod_records_on_node(node).filter_map(|record| claim_user(record)) {
         for volume in volumes(&pod).iter().filter_map(|source| bound_volume(view, &pod, source)) {
             if let Some(id) = VolumeId::of(&volume).filter(|id| requires_attach(view, &id.driver)) {
                 demands.entry(id).or_insert(Demand { volume, pods: Vec::new() }).pods.push(pod.clone());
@@ -84,14 +78,12 @@ pub fn demands(view: &View, node: &str) -> BTreeMap<VolumeId, Demand> {
     demands
 }
 
-/// Whether a pod has claims and a node, and its containers run or may yet run.
-pub fn needs_claims(pod: &Pod) -> bool {
-    let has_claims = volumes(pod).iter().any(|volume| volume.persistent_volume_claim.is_some() || volume.ephemeral.is_some());
-    has_claims && !state::node(pod).is_empty() && !is_terminated(pod)
-}
-
-pub fn uses_claim(pod: &Pod, claim: &str) -> bool {
-    volumes(pod).iter().any(|volume| claim_name(pod, volume).is_some_and(|name| name == claim))
+/// The pod, if it has claims and a node, and its containers run or may yet run. A pod without claims is not decoded.
+pub fn claim_user(record: &Record) -> Option<Arc<Pod>> {
+    if record.pod().claims.is_empty() {
+        return None;
+    }
+    record.typed::<Pod>().filter(|pod| !state::node(pod).is_empty() && !is_terminated(pod))
 }
 
 /// The name of the PersistentVolume, once the claim is Bound.
