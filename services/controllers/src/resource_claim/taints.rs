@@ -91,18 +91,18 @@ fn claims_in_tainted_pool(view: &View, change: &ObjectChange) -> Vec<Key> {
     if tainted.is_empty() {
         return Vec::new();
     }
-    let is_affected = |claim: Arc<ResourceClaim>| {
-        let mut results = references::allocation(&claim).into_iter().flat_map(references::results);
-        results.any(|result| is_in_pool(result, &slice) && tainted.contains(&result.device))
-    };
-    view.records(&CLAIMS, None).filter(|record| record.typed().is_some_and(is_affected)).map(|record| record.key.clone()).collect()
+    claims_with(view, |results| results.iter().any(|result| is_in_pool(result, &slice) && tainted.contains(&result.device)))
 }
 
 /// A rule whose spec is new triggers the claims that it would evict.
 fn claims_under_rule(view: &View, change: &ObjectChange) -> Vec<Key> {
     let [old, new] = [&change.old, &change.new].map(|record| record.as_deref().and_then(Record::typed::<DeviceTaintRule>));
     let Some(rule) = new.filter(|new| is_no_execute(&new.spec.taint) && old.is_none_or(|old| old.spec != new.spec)) else { return Vec::new() };
-    let is_affected = |claim: Arc<ResourceClaim>| time_under_rule(&rule, results_of(&claim)).is_some();
+    claims_with(view, |results| time_under_rule(&rule, results).is_some())
+}
+
+fn claims_with(view: &View, are_wanted: impl Fn(&[DeviceRequestAllocationResult]) -> bool) -> Vec<Key> {
+    let is_affected = |claim: Arc<ResourceClaim>| are_wanted(results_of(&claim));
     view.records(&CLAIMS, None).filter(|record| record.typed().is_some_and(is_affected)).map(|record| record.key.clone()).collect()
 }
 
