@@ -99,8 +99,8 @@ impl Tallies {
 }
 
 /// Adds `step` to a count, and removes the count if it becomes zero.
-pub(crate) fn adjust<K: Copy + Eq + Hash>(counts: &mut HashMap<K, u32>, key: K, step: i32) {
-    let count = counts.entry(key).or_default();
+pub(crate) fn adjust<K: Clone + Eq + Hash>(counts: &mut HashMap<K, u32>, key: K, step: i32) {
+    let count = counts.entry(key.clone()).or_default();
     *count = count.saturating_add_signed(step);
     if *count == 0 {
         counts.remove(&key);

@@ -70,7 +70,7 @@ pub struct Snapshot {
     /// How many placed pods have each priority.
     priorities: HashMap<i32, u32>,
     /// How many placed pods have a claim.
-    claim_users: HashMap<Key, usize>,
+    claim_users: HashMap<Key, u32>,
     nominated: HashMap<String, BTreeMap<Key, Arc<PodInfo>>>,
     /// The node of each pod in `nominated`.
     nominees: HashMap<Key, String>,
@@ -82,7 +82,7 @@ pub struct Snapshot {
     budgets: HashMap<Key, Budget>,
     budgets_by_selector: BySelector<Key>,
     /// On how many nodes an image is.
-    image_nodes: HashMap<String, usize>,
+    image_nodes: HashMap<String, u32>,
     tallies: Tallies,
     demands: Demands,
     topologies: HashMap<String, Arc<Topology>>,
@@ -136,7 +136,7 @@ impl Snapshot {
     }
 
     pub fn image_nodes(&self, image: &str) -> usize {
-        self.image_nodes.get(image).copied().unwrap_or(0)
+        self.image_nodes.get(image).map_or(0, |nodes| *nodes as usize)
     }
 
     /// All nodes, one zone after another in turn, so that looking at the first so many spreads over zones.
@@ -181,15 +181,10 @@ impl Snapshot {
             self.eligible.get_mut().clear();
         }
         for image in old.iter().flat_map(|facts| facts.images.keys()) {
-            if let Some(count) = self.image_nodes.get_mut(image) {
-                *count -= 1;
-                if *count == 0 {
-                    self.image_nodes.remove(image);
-                }
-            }
+            adjust(&mut self.image_nodes, image.clone(), -1);
         }
         for image in facts.iter().flat_map(|facts| facts.images.keys()) {
-            *self.image_nodes.entry(image.clone()).or_default() += 1;
+            adjust(&mut self.image_nodes, image.clone(), 1);
         }
         self.release(id);
         old
@@ -252,9 +247,6 @@ impl Snapshot {
         let id = self.slot(node);
         self.count(&pod, id, 1);
         self.by_label.insert(&pod);
-        for claim in &pod.claims {
-            *self.claim_users.entry(claim.key(&pod)).or_default() += 1;
-        }
         self.nodes[id].add(pod.clone());
         self.summarise(id);
         self.placed.insert(pod.key.clone(), Placed { node: id, pod, assumed });
@@ -264,6 +256,9 @@ impl Snapshot {
         self.tallies.count(pod, node, step, &self.namespaces);
         self.demands.count(pod, node, step);
         adjust(&mut self.priorities, pod.priority, step);
+        for claim in &pod.claims {
+            adjust(&mut self.claim_users, claim.key(pod), step);
+        }
     }
 
     /// Takes a pod off its node; answers it with the node's name.
@@ -272,15 +267,6 @@ impl Snapshot {
         let name = self.nodes[placed.node].name.clone();
         self.count(&placed.pod, placed.node, -1);
         self.by_label.remove(&placed.pod);
-        for claim in &placed.pod.claims {
-            let claim = claim.key(&placed.pod);
-            if let Some(users) = self.claim_users.get_mut(&claim) {
-                *users -= 1;
-                if *users == 0 {
-                    self.claim_users.remove(&claim);
-                }
-            }
-        }
         self.nodes[placed.node].remove(&placed.pod);
         self.summarise(placed.node);
         self.release(placed.node);
@@ -462,7 +448,7 @@ impl Snapshot {
         }
         assert_eq!(self.placed.len(), self.nodes.iter().map(|node| node.pods.len()).sum::<usize>());
         let users: usize = self.placed.values().map(|placed| placed.pod.claims.len()).sum();
-        assert_eq!(users, self.claim_users.values().sum::<usize>(), "users of claims");
+        assert_eq!(users, self.claim_users.values().sum::<u32>() as usize, "users of claims");
         let mut priorities = HashMap::new();
         self.placed.values().for_each(|placed| adjust(&mut priorities, placed.pod.priority, 1));
         assert_eq!(priorities, self.priorities);
