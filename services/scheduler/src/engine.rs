@@ -92,34 +92,6 @@ impl Engine {
             ("", "replicationcontrollers") => self.snapshot.set_owner("ReplicationController", key, selector_of(new)),
             ("apps", "replicasets") => self.snapshot.set_owner("ReplicaSet", key, selector_of(new)),
             ("apps", "statefulsets") => self.snapshot.set_owner("StatefulSet", key, selector_of(new)),
-            ("", "persistentvolumeclaims") => {
-                self.snapshot.storage.set_claim(key, new.and_then(Record::typed));
-                self.queue.cluster_changed(&Change::Storage, now);
-            }
-            ("", "persistentvolumes") => {
-                self.snapshot.storage.set_volume(&key.name, new.and_then(Record::typed));
-                self.queue.cluster_changed(&Change::Storage, now);
-            }
-            ("storage.k8s.io", "storageclasses") => {
-                self.snapshot.storage.set_class(&key.name, new.and_then(Record::typed));
-                self.queue.cluster_changed(&Change::Storage, now);
-            }
-            ("storage.k8s.io", "csinodes") => {
-                self.snapshot.storage.set_csi_node(&key.name, new.and_then(Record::typed));
-                self.queue.cluster_changed(&Change::Storage, now);
-            }
-            ("storage.k8s.io", "csidrivers") => {
-                self.snapshot.storage.set_driver(&key.name, new.and_then(Record::typed));
-                self.queue.cluster_changed(&Change::Storage, now);
-            }
-            ("storage.k8s.io", "csistoragecapacities") => {
-                self.snapshot.storage.set_capacity(key, new.and_then(Record::typed));
-                self.queue.cluster_changed(&Change::Storage, now);
-            }
-            ("storage.k8s.io", "volumeattachments") => {
-                self.snapshot.storage.set_attachment(&key.name, new.and_then(Record::typed));
-                self.queue.cluster_changed(&Change::Storage, now);
-            }
             ("policy", "poddisruptionbudgets") => {
                 self.snapshot.set_budget(key, new.and_then(Record::typed::<PodDisruptionBudget>).map(|budget| read_budget(&budget)));
             }
@@ -140,12 +112,28 @@ impl Engine {
                 let freed = self.snapshot.devices.claims.set(key, new.and_then(Record::typed));
                 self.claim_changed(key.clone(), freed, now);
             }
-            _ => {}
+            resource => self.storage_changed(resource, key, new, now),
         }
         if let Some(record) = new {
             self.snapshot.devices.claims.observe(record.revision);
             self.end_holds(now);
         }
+    }
+
+    /// Ignores resources that are not about storage.
+    fn storage_changed(&mut self, resource: (&str, &str), key: &Key, new: Option<&Record>, now: Timestamp) {
+        let storage = &mut self.snapshot.storage;
+        match resource {
+            ("", "persistentvolumeclaims") => storage.set_claim(key, new.and_then(Record::typed)),
+            ("", "persistentvolumes") => storage.set_volume(&key.name, new.and_then(Record::typed)),
+            ("storage.k8s.io", "storageclasses") => storage.set_class(&key.name, new.and_then(Record::typed)),
+            ("storage.k8s.io", "csinodes") => storage.set_csi_node(&key.name, new.and_then(Record::typed)),
+            ("storage.k8s.io", "csidrivers") => storage.set_driver(&key.name, new.and_then(Record::typed)),
+            ("storage.k8s.io", "csistoragecapacities") => storage.set_capacity(key, new.and_then(Record::typed)),
+            ("storage.k8s.io", "volumeattachments") => storage.set_attachment(&key.name, new.and_then(Record::typed)),
+            _ => return,
+        }
+        self.queue.cluster_changed(&Change::Storage, now);
     }
 
     fn claim_changed(&mut self, key: Key, freed_devices: bool, now: Timestamp) {
