@@ -25,6 +25,7 @@ use crate::cycle::{self, Decision};
 use crate::engine::Engine;
 use crate::node::NodeFacts;
 use crate::plugins::dynamic_resources;
+use crate::plugins::volume_binding::VolumeStep;
 use crate::pod::PodInfo;
 use crate::snapshot::NodeId;
 
@@ -178,24 +179,16 @@ impl Simulation {
     /// The first of `nodes` that passes all filters. The pod's `spec.nodeName` is ignored, and so
     /// are unknown nodes.
     pub fn check(&mut self, pod: &Arc<Pod>, nodes: &[&str]) -> Result<Arc<str>, Unfit> {
-        let pod = unbound(pod);
-        match self.first_fit(&pod, nodes) {
-            Decision::Fits { node, .. } => Ok(node),
-            Decision::Unschedulable(diagnosis) => Err(unfit(&pod, &diagnosis)),
-        }
+        self.first_fit(&unbound(pod), nodes).map(|(node, _)| node)
     }
 
     /// As [`Simulation::check`], and the pod counts on that node from now on.
     pub fn place(&mut self, pod: &Arc<Pod>, nodes: &[&str]) -> Result<Arc<str>, Unfit> {
         let pod = unbound(pod);
-        match self.first_fit(&pod, nodes) {
-            Decision::Fits { node, volumes } => {
-                self.engine.assume(&pod, &node, &volumes);
-                self.allocate_claims(&node);
-                Ok(node)
-            }
-            Decision::Unschedulable(diagnosis) => Err(unfit(&pod, &diagnosis)),
-        }
+        let (node, volumes) = self.first_fit(&pod, nodes)?;
+        self.engine.assume(&pod, &node, &volumes);
+        self.allocate_claims(&node);
+        Ok(node)
     }
 
     /// Removes `node` and places those of its pods for which `moves` is true on `targets`, the
@@ -228,15 +221,14 @@ impl Simulation {
         }
     }
 
-    fn first_fit(&mut self, pod: &PodInfo, nodes: &[&str]) -> Decision {
+    fn first_fit(&mut self, pod: &PodInfo, nodes: &[&str]) -> Result<(Arc<str>, Vec<VolumeStep>), Unfit> {
         let snapshot = &mut self.engine.snapshot;
         let nodes: Vec<NodeId> = nodes.iter().filter_map(|name| snapshot.id(name)).collect();
-        cycle::first_fit(pod, snapshot, &nodes)
+        match cycle::first_fit(pod, snapshot, &nodes) {
+            Decision::Fits { node, volumes } => Ok((node, volumes)),
+            Decision::Unschedulable(diagnosis) => Err(Unfit { pod: pod.key.clone(), message: diagnosis.to_string() }),
+        }
     }
-}
-
-fn unfit(pod: &PodInfo, diagnosis: &crate::diagnosis::Diagnosis) -> Unfit {
-    Unfit { pod: pod.key.clone(), message: diagnosis.to_string() }
 }
 
 fn unbound(pod: &Arc<Pod>) -> Arc<PodInfo> {
