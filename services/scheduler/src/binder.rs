@@ -138,11 +138,7 @@ pub fn event_action(event: &EventNote) -> &'static str {
 fn note(pod: &PodInfo, kind_of_event: EventType, reason: &str, mut message: String) -> EventNote {
     const CUT: &str = " ...";
     if message.len() > MAX_NOTE {
-        let mut end = MAX_NOTE - CUT.len();
-        while !message.is_char_boundary(end) {
-            end -= 1;
-        }
-        message.truncate(end);
+        message.truncate(message.floor_char_boundary(MAX_NOTE - CUT.len()));
         message.push_str(CUT);
     }
     EventNote {

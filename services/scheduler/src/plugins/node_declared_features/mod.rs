@@ -37,20 +37,16 @@ fn kubelet_has(version: &str, gate: Gate) -> bool {
 }
 
 pub fn filter(pod: &PodInfo, node: &NodeFacts) -> Result<(), Rejection> {
-    if passes(pod, node) {
+    if declared_features::missing(&pod.features, &node.features).is_empty() {
         Ok(())
     } else {
         Err(Rejection::unresolvable(Plugin::NodeDeclaredFeatures, "node(s) didn't match Pod's required features"))
     }
 }
 
-fn passes(pod: &PodInfo, node: &NodeFacts) -> bool {
-    pod.features.iter().all(|needed| node.features.iter().any(|declared| declared == needed))
-}
-
 /// Only nodes matter, because the fields that make a pod need a feature are immutable.
 pub fn helps(pod: &PodInfo, change: &Change) -> bool {
-    change.node_becomes(|node| passes(pod, node))
+    change.node_becomes(|node| filter(pod, node).is_ok())
 }
 
 #[cfg(test)]
