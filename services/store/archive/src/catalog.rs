@@ -105,15 +105,13 @@ impl Catalog {
         self.runs.iter().rev().find_map(|run| run.route(moment))
     }
 
-    /// Forgets a piece that turned out to be damaged.
-    pub(crate) fn exclude(&mut self, name: Name) {
+    /// Forgets the pieces that turned out to be damaged.
+    pub(crate) fn without(mut self, damaged: &[Name]) -> Self {
         for run in &mut self.runs {
-            match name {
-                Name::Index(base) | Name::Part(base, _) => run.bases.retain(|other| *other != base),
-                Name::Segment(segment) => run.segments.retain(|(other, _)| *other != segment),
-                Name::Gap(_) | Name::Idle(_) => {}
-            }
+            run.bases.retain(|base| !damaged.iter().any(|name| matches!(name, Name::Index(other) | Name::Part(other, _) if other == base)));
+            run.segments.retain(|(segment, _)| !damaged.contains(&Name::Segment(*segment)));
         }
+        self
     }
 }
 

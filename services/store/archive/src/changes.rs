@@ -17,9 +17,9 @@ impl Archive {
         until: Revision,
         visit: &mut (dyn FnMut(Revision, &[&KeyValue]) -> bool + Send + '_),
     ) -> Result<(), ArchiveError> {
-        let mut catalog = self.catalog().await?;
         let mut excluded = Vec::new();
         'listing: loop {
+            let catalog = self.catalog().await?.without(&excluded);
             let mut downloads = self.downloads(catalog.covering(after, until).into_iter().map(Name::Segment).collect());
             while let Some((name, object)) = downloads.next().await {
                 let opened = match object {
@@ -31,8 +31,6 @@ impl Archive {
                     Err(ArchiveError::Damaged { .. }) => {
                         // A missing segment may have been merged into one that the listing did not have yet.
                         excluded.push(name);
-                        catalog = self.catalog().await?;
-                        excluded.iter().for_each(|piece| catalog.exclude(*piece));
                         continue 'listing;
                     }
                     Err(error) => return Err(error),

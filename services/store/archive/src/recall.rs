@@ -57,8 +57,7 @@ impl Archive {
                 excluded.push(piece);
                 damage = Some(error.to_string());
                 // A missing segment may have been merged into one that the listing did not have yet.
-                catalog = self.catalog().await?;
-                excluded.iter().for_each(|piece| catalog.exclude(*piece));
+                catalog = self.catalog().await?.without(&excluded);
             }
             Err(ArchiveError::Unreachable { moment, damage, spans: catalog.spans() })
         })

@@ -37,8 +37,7 @@ impl Archive {
             let Some(piece) = self.damaged_piece(&error).filter(|_| damaged.len() < MAX_DAMAGED) else { return Err(error) };
             tracing::error!(cluster = %self.cluster, %error, "found a damaged piece in the archive");
             damaged.push(piece);
-            catalog = self.catalog().await?;
-            damaged.iter().for_each(|piece| catalog.exclude(*piece));
+            catalog = self.catalog().await?.without(&damaged);
         }
         let will_expire = !retention.expire(&catalog, Timestamp::from_micros(i64::MAX)).expired.is_empty();
         Ok(Tidied { will_expire, needs_base: !end.is_some_and(|end| catalog.reaches(end.revision)) })
