@@ -12,6 +12,7 @@ use crate::{ArchiveError, Bucket};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
+#[derive(Default)]
 pub(crate) struct Canary {
     /// The fingerprint of the content. The watcher that holds the lock polls for all.
     seen: Mutex<Option<[u8; 8]>>,
@@ -22,12 +23,6 @@ pub(crate) struct Canary {
 pub struct BucketWatch {
     bucket: Bucket,
     replaced: watch::Receiver<()>,
-}
-
-impl Default for Canary {
-    fn default() -> Self {
-        Self { seen: Mutex::default(), replaced: watch::Sender::new(()) }
-    }
 }
 
 impl Bucket {

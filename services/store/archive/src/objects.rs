@@ -80,7 +80,7 @@ pub(crate) struct Remote {
 }
 
 #[derive(Clone)]
-enum Store {
+pub(crate) enum Store {
     Open(Arc<dyn ObjectStore>),
     Shared(Arc<SharedFolder>),
 }
@@ -89,19 +89,15 @@ impl Remote {
     /// Credentials come from the environment, as each cloud's own tools read them.
     pub(crate) fn open(location: &str) -> Result<Self, OpenError> {
         let store = folder_of(location).map_or_else(|| at_url(location), |folder| in_folder(&folder))?;
-        Ok(Self::new(store, Handle::current(), usize::MAX))
+        Ok(Self::new(Store::Open(store), Handle::current(), usize::MAX))
     }
 
     pub(crate) fn open_existing(location: &str) -> Result<Self, OpenError> {
         let Some(folder) = folder_of(location) else { return Self::open(location) };
-        Ok(Self::of(Store::Shared(Arc::new(SharedFolder::new(folder))), Handle::current(), usize::MAX))
+        Ok(Self::new(Store::Shared(Arc::new(SharedFolder::new(folder))), Handle::current(), usize::MAX))
     }
 
-    pub(crate) fn new(store: Arc<dyn ObjectStore>, runtime: Handle, max_listed: usize) -> Self {
-        Self::of(Store::Open(store), runtime, max_listed)
-    }
-
-    fn of(store: Store, runtime: Handle, max_listed: usize) -> Self {
+    pub(crate) fn new(store: Store, runtime: Handle, max_listed: usize) -> Self {
         Self { store, runtime, requests: Arc::new(Semaphore::new(MAX_REQUESTS)), max_listed }
     }
 
@@ -202,15 +198,11 @@ fn at_url(location: &str) -> Result<Arc<dyn ObjectStore>, OpenError> {
         "az" => Arc::new(MicrosoftAzureBuilder::from_env().with_url(location).with_retry(retries()).build()?),
         _ => return Err(invalid()),
     };
-    Ok(prefixed(store, Path::from_url_path(url.path()).map_err(|_| invalid())?))
+    Ok(Arc::new(PrefixStore::new(store, Path::from_url_path(url.path()).map_err(|_| invalid())?)))
 }
 
 fn variables() -> impl Iterator<Item = (String, String)> {
     std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
-}
-
-pub(crate) fn prefixed(store: Arc<dyn ObjectStore>, prefix: Path) -> Arc<dyn ObjectStore> {
-    Arc::new(PrefixStore::new(store, prefix))
 }
 
 /// The callers retry too, and report a failure meanwhile, so the library gives up early.

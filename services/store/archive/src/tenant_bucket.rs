@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use object_store::aws::AmazonS3Builder;
+use object_store::prefix::PrefixStore;
 use tokio::runtime::Handle;
 
 use crate::Bucket;
-use crate::objects::{Objects, Remote, prefixed, retries};
+use crate::objects::{Objects, Remote, Store, retries};
 
 /// Bounds the memory of a listing to about 60 MiB. That is a week of 400 KiB of changes a second.
 const MAX_LISTED: usize = 250_000;
@@ -66,7 +67,7 @@ impl TenantBucket<'_> {
             builder = builder.with_endpoint(endpoint).with_allow_http(endpoint.starts_with("http://"));
         }
         let store = builder.build().map_err(|_| TenantBucketError::Client)?;
-        Ok(Arc::new(Remote::new(prefixed(Arc::new(store), prefix.into()), runtime, MAX_LISTED)))
+        Ok(Arc::new(Remote::new(Store::Open(Arc::new(PrefixStore::new(store, prefix))), runtime, MAX_LISTED)))
     }
 }
 
