@@ -38,37 +38,22 @@ type Answer = Result<Response<Bytes>, Box<Status>>;
 
 struct Routes(Weak<ReplicaAudit>);
 
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum AppendError {
-    #[error("the account no longer exists")]
-    Gone,
-    #[error("the system cluster refused the events: {0}")]
-    Refused(String),
-    #[error(transparent)]
-    Client(#[from] ClientError),
-}
-
-impl AppendError {
-    pub fn is_gone(&self) -> bool {
-        matches!(self, Self::Gone)
-    }
-}
-
-/// Appends to the log of the account with the id `account`. Returns once the events are on a system replica's disk.
-pub(crate) async fn append_to_account(host: &HostAudit, account: &str, entries: &[Entry]) -> Result<(), AppendError> {
-    let body = entries.iter().map(Entry::to_line).collect::<Vec<_>>().join(&b'\n');
+/// Appends to the log of the account with the id `account`. Returns once the event is on a system replica's disk.
+/// Also succeeds if the account no longer exists.
+pub(crate) async fn append_to_account(host: &HostAudit, account: &str, entry: &Entry) -> anyhow::Result<()> {
     let path = format!("{HOST_PREFIX}accounts/{account}/audit");
-    let response = host.service.system.send(Method::POST, &path, Some("application/jsonl"), body.into()).await?;
+    let response = host.service.system.send(Method::POST, &path, Some("application/jsonl"), entry.to_line().into()).await?;
     let code = response.status();
     if code.is_success() {
         return Ok(());
     }
     let body = response.into_body().collect().await.map_err(ClientError::Body)?.to_bytes();
-    Err(match serde_json::from_slice::<Status>(&body) {
-        Ok(status) if code == StatusCode::NOT_FOUND && status.details.as_ref().is_some_and(|details| details.kind == TENANTS) => AppendError::Gone,
-        Ok(status) => AppendError::Refused(status.message),
-        Err(_) => AppendError::Refused(code.to_string()),
-    })
+    let reason = match serde_json::from_slice::<Status>(&body) {
+        Ok(status) if code == StatusCode::NOT_FOUND && status.details.as_ref().is_some_and(|details| details.kind == TENANTS) => return Ok(()),
+        Ok(status) => status.message,
+        Err(_) => code.to_string(),
+    };
+    anyhow::bail!("the system cluster refused the events: {reason}")
 }
 
 pub(super) fn install(audit: &Arc<ReplicaAudit>) {

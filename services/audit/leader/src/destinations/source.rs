@@ -48,9 +48,8 @@ impl HostedLog {
     }
 
     async fn append_to_account(&self, entry: Entry) -> Result<(), String> {
-        match timeout(APPEND_TIMEOUT, append_to_account(&self.host, self.subject.account(), &[entry])).await {
+        match timeout(APPEND_TIMEOUT, append_to_account(&self.host, self.subject.account(), &entry)).await {
             Ok(Ok(())) => Ok(()),
-            Ok(Err(error)) if error.is_gone() => Ok(()),
             _ => Err("failed to write to the account's audit log".to_owned()),
         }
     }

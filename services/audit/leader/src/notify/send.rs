@@ -33,10 +33,7 @@ impl Sink for HostAudit {
         if !cluster.is_empty() {
             entry = entry.annotated(annotation::CLUSTER, cluster.as_str());
         }
-        match append_to_account(self, account, &[entry]).await {
-            Err(error) if !error.is_gone() => Err(error.to_string()),
-            _ => Ok(()),
-        }
+        append_to_account(self, account, &entry).await.map_err(|error| error.to_string())
     }
 }
 
