@@ -14,7 +14,7 @@ use wheelhouse_audit_log::LogId;
 use wheelhouse_backup::Id;
 use wheelhouse_kinds::fleet::ControlPlaneReplica;
 
-use crate::{HostAudit, Leading, peers};
+use crate::{HostAudit, Leading};
 
 impl Leading {
     pub(super) fn note_head(&self, log: &LogId, sequence: u64) {
@@ -32,7 +32,7 @@ impl Leading {
     /// The highest among the members that answer.
     pub(super) async fn members_head(&self, log: &LogId) -> u64 {
         let members = self.members();
-        let calls: Vec<_> = members.values().map(|at| peers::head(&self.host, &self.replica.id.cluster, log, at)).collect();
+        let calls: Vec<_> = members.values().map(|at| self.head_at(log, at)).collect();
         join_all(calls).await.into_iter().flatten().max().unwrap_or(0)
     }
 }

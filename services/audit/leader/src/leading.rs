@@ -152,7 +152,7 @@ impl Leading {
         tokio::select! {
             biased;
             () = self.host.until_off() => {}
-            _ = async { tokio::join!(checking, self.merge_logs(), crate::destinations::run(&self, self.term)) } => {}
+            _ = async { tokio::join!(checking, self.merge_logs(), crate::destinations::run(&self)) } => {}
         }
     }
 
@@ -169,7 +169,7 @@ impl Leading {
         if let Err(error) = finished {
             tracing::warn!(cluster = %self.replica.id.cluster, error = format!("{error:#}"), "failed to store the last audit events");
         }
-        crate::destinations::finish(self, self.term).await;
+        crate::destinations::finish(self).await;
     }
 
     /// A tenant cluster's log, or those of all accounts.

@@ -124,18 +124,20 @@ impl Link for LogLink {
     }
 }
 
-/// Asks the host `at` about one of its replicas. `None` if it does not answer.
-pub(super) async fn presence(host: &HostAudit, cluster: &ClusterId, replica: ReplicaId, at: &HostName) -> Option<Presence> {
-    match host.peers.call(at, REPLICA, cluster, replica.to_string().into(), PRESENCE_TIMEOUT).await {
-        Ok(answer) => serde_json::from_slice(&answer).ok(),
-        Err(CallError::OlderHost) => Some(Presence::Unrecorded),
-        Err(_) => None,
+impl Leading {
+    /// Asks the host `at` about one of its replicas. `None` if it does not answer.
+    pub(super) async fn presence(&self, replica: ReplicaId, at: &HostName) -> Option<Presence> {
+        match self.host.peers.call(at, REPLICA, &self.replica.id.cluster, replica.to_string().into(), PRESENCE_TIMEOUT).await {
+            Ok(answer) => serde_json::from_slice(&answer).ok(),
+            Err(CallError::OlderHost) => Some(Presence::Unrecorded),
+            Err(_) => None,
+        }
     }
-}
 
-/// Asks the host `at` how far it has led a log. `None` if it has not, or does not answer.
-pub(super) async fn head(host: &HostAudit, cluster: &ClusterId, log: &LogId, at: &HostName) -> Option<u64> {
-    serde_json::from_slice(&host.peers.call(at, HEAD, cluster, log.to_string().into(), HEAD_TIMEOUT).await.ok()?).ok()
+    /// Asks the host `at` how far it has led a log. `None` if it has not, or does not answer.
+    pub(super) async fn head_at(&self, log: &LogId, at: &HostName) -> Option<u64> {
+        serde_json::from_slice(&self.host.peers.call(at, HEAD, &self.replica.id.cluster, log.to_string().into(), HEAD_TIMEOUT).await.ok()?).ok()
+    }
 }
 
 impl HostAudit {

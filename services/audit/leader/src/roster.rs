@@ -18,7 +18,7 @@ use wheelhouse_access::audit::annotation;
 use wheelhouse_base::{Backoff, HostName, ReplicaId};
 
 use crate::leading::gap;
-use crate::peers::{self, Presence};
+use crate::peers::Presence;
 use crate::{Leading, Owner};
 
 /// Between polls of a former member's host, and between attempts while the bucket is away.
@@ -156,9 +156,5 @@ impl Leading {
         }
         self.edit_ledger(|ledger| ledger.unrecorded = unrecorded).await?;
         Ok(())
-    }
-
-    async fn presence(&self, id: ReplicaId, host: &HostName) -> Option<Presence> {
-        peers::presence(&self.host, &self.replica.id.cluster, id, host).await
     }
 }

@@ -89,13 +89,13 @@ impl Deliveries {
 }
 
 /// Delivers a leadership's logs, until it is dropped.
-pub(crate) async fn run(leading: &Arc<Leading>, term: Term) {
+pub(crate) async fn run(leading: &Arc<Leading>) {
     let (mut deliveries, mut running) = (BTreeMap::<Subject, Arc<Delivery>>::new(), FuturesUnordered::new());
     let mut grown = leading.logs();
     loop {
         for subject in grown {
             let start = |subject: &Subject| {
-                let delivery = leading.host.deliveries.of(HostedLog::of(leading, subject), Some(term));
+                let delivery = leading.host.deliveries.of(HostedLog::of(leading, subject), Some(leading.term));
                 let driven = Arc::clone(&delivery);
                 running.push(async move { driven.run().await });
                 delivery
@@ -110,11 +110,11 @@ pub(crate) async fn run(leading: &Arc<Leading>, term: Term) {
 }
 
 /// Delivers the last events of a cluster that is being suspended or deleted. What is not accepted in time is offered after it has stopped.
-pub(crate) async fn finish(leading: &Arc<Leading>, term: Term) {
+pub(crate) async fn finish(leading: &Arc<Leading>) {
     let (host, cluster) = (&leading.host, &leading.replica.id.cluster);
     for subject in leading.logs() {
         let log = HostedLog::of(leading, &subject);
-        let delivery = host.deliveries.of(log.clone(), Some(term));
+        let delivery = host.deliveries.of(log.clone(), Some(leading.term));
         let _ = timeout(FINISH_TIMEOUT, delivery.until_attempted()).await;
         let _ = timeout(FINISH_TIMEOUT, delivery.save()).await;
         let behind = delivery.behind();
