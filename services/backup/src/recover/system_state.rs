@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use anyhow::Context;
 use bytes::Bytes;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use wheelhouse_apiserver::stored;
 use wheelhouse_base::{ClusterId, HostName, ReplicaId, Timestamp};
@@ -18,7 +20,7 @@ use wheelhouse_kinds::fleet::tenant::TenantSpec;
 use wheelhouse_kinds::fleet::{API_VERSION, AccountSettings, Cluster, Destinations, GROUP, Object, SYSTEM_NAMESPACE, Tenant, tenant_of_namespace};
 use wheelhouse_kinds::time::api_time;
 use wheelhouse_mvcc::{Command, DeleteRange, KeyRange, Op, Snapshot, State, Txn};
-use wheelhouse_pki::{ClusterBundle, SealingKey};
+use wheelhouse_pki::{ClusterBundle, SealError, SealingKey};
 
 use crate::escrow::Escrowed;
 
@@ -59,8 +61,15 @@ pub fn recover(
     // They name the old archive, which may not be the one to write to. The first host publishes its own.
     edit.commit(Txn::default().delete(format!("/registry/core/configmaps/{SYSTEM_NAMESPACE}/{SERVICE_SETTINGS}")));
 
-    edit.reseal_client_secrets(past, operator_key)?;
-    edit.keep_destinations(past, operator_key, is_rehearsal)?;
+    edit.reseal(past, "accountsettings", "AccountSettings", |settings: &mut AccountSettings| client_secrets::reseal(settings, operator_key))?;
+    if is_rehearsal {
+        // A rehearsal drops the destinations: it would send its own events under the real logs' sequence numbers.
+        for record in past.records(&KeyRange::prefix(format!("/registry/{GROUP}/destinations/"))) {
+            edit.commit(Txn::default().delete(record.key.clone()));
+        }
+    } else {
+        edit.reseal(past, "destinations", "Destinations", |all: &mut Destinations| client_secrets::reseal_destinations(all, operator_key))?;
+    }
 
     let mut clusters: BTreeMap<ClusterId, (Cluster, bool)> =
         clusters(past)?.into_iter().map(|cluster| (cluster.cluster_id(), (cluster, false))).collect();
@@ -177,28 +186,16 @@ impl Edit {
     }
 
     /// The recovered service has only one operator key, also if the old one was in a rotation.
-    fn reseal_client_secrets(&mut self, past: &Snapshot, key: &SealingKey) -> anyhow::Result<()> {
-        for record in past.records(&KeyRange::prefix(format!("/registry/{GROUP}/accountsettings/"))) {
-            let decoded = stored::decode(&record.value, API_VERSION, "AccountSettings", 0).ok();
-            // One account's damaged settings must not stop the recovery of all.
-            let Some(mut settings) = decoded.and_then(|object| serde_json::from_value::<AccountSettings>(object).ok()) else { continue };
-            if client_secrets::reseal(&mut settings, key)? {
-                self.commit(Txn::default().put(record.key.clone(), stored::encode(&json!(settings))));
-            }
-        }
-        Ok(())
-    }
-
-    /// Reseals them like the client secrets. A rehearsal drops them: it would send its own events under the real logs' sequence numbers.
-    fn keep_destinations(&mut self, past: &Snapshot, key: &SealingKey, is_rehearsal: bool) -> anyhow::Result<()> {
-        for record in past.records(&KeyRange::prefix(format!("/registry/{GROUP}/destinations/"))) {
-            let decoded = stored::decode(&record.value, API_VERSION, "Destinations", 0).ok();
-            if is_rehearsal {
-                self.commit(Txn::default().delete(record.key.clone()));
-            } else if let Some(mut all) = decoded.and_then(|object| serde_json::from_value::<Destinations>(object).ok())
-                && client_secrets::reseal_destinations(&mut all, key)?
-            {
-                self.commit(Txn::default().put(record.key.clone(), stored::encode(&json!(all))));
+    fn reseal<T>(&mut self, past: &Snapshot, plural: &str, kind: &str, reseal: impl Fn(&mut T) -> Result<bool, SealError>) -> anyhow::Result<()>
+    where
+        T: Serialize + DeserializeOwned,
+    {
+        for record in past.records(&KeyRange::prefix(format!("/registry/{GROUP}/{plural}/"))) {
+            let decoded = stored::decode(&record.value, API_VERSION, kind, 0).ok();
+            // One account's damaged object must not stop the recovery of all.
+            let Some(mut object) = decoded.and_then(|object| serde_json::from_value::<T>(object).ok()) else { continue };
+            if reseal(&mut object)? {
+                self.commit(Txn::default().put(record.key.clone(), stored::encode(&json!(object))));
             }
         }
         Ok(())
