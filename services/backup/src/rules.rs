@@ -133,7 +133,7 @@ impl<'a> Entry<'a> {
         let mut path = std::str::from_utf8(&record.key).ok()?.strip_prefix(ROOT)?.splitn(3, '/');
         let [folder, plural, name] = [(); 3].map(|()| path.next().unwrap_or_default());
         let rules = backup::of(if folder == "core" { "" } else { folder }, plural);
-        let meaning = rules.meaning_of(&serde_json::from_slice(&stored::metadata_json(&record.value, 0)).unwrap_or_default());
+        let meaning = stored::meaning(&rules, &record.value);
         Some(Self { record, rules, meaning, namespace: name.split_once('/').map(|(namespace, _)| namespace) })
     }
 
