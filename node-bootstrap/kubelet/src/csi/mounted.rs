@@ -7,7 +7,6 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::Pod;
 use tokio::time::Instant;
 use wheelhouse_kinds::plan::{EventNote, EventType};
-use wheelhouse_kinds::view;
 
 use super::api::volume_usage::Unit;
 use super::api::{NodeGetVolumeStatsRequest, NodeGetVolumeStatsResponse};
@@ -19,7 +18,6 @@ use super::volume::Volume;
 use crate::managers::VolumeUsage;
 use crate::node::machine::Space;
 use crate::socket::within;
-use crate::spec::meta;
 
 /// Between syncs. A node may get its pods' claims but not watch them, so it polls for expansions.
 const SYNC: Duration = Duration::from_secs(30);
@@ -109,15 +107,7 @@ impl Mounted {
     }
 
     fn event(&self, mounter: &Mounter, kind_of_event: EventType, reason: &str, message: String) {
-        mounter.context.events.push(EventNote {
-            api_version: "v1".into(),
-            kind: "Pod".into(),
-            key: view::Key::new(meta(&self.pod.metadata.namespace), meta(&self.pod.metadata.name)),
-            uid: self.key.pod_uid.clone(),
-            kind_of_event,
-            reason: reason.to_owned(),
-            message,
-        });
+        mounter.context.events.push(EventNote::about::<Pod>(&self.pod.metadata, kind_of_event, reason, message));
     }
 }
 

@@ -14,7 +14,6 @@ use wheelhouse_base::Clock;
 use wheelhouse_client::Client;
 use wheelhouse_client::events::EventQueue;
 use wheelhouse_kinds::plan::{EventNote, EventType};
-use wheelhouse_kinds::view::Key;
 use wheelhouse_runtime::removal::{self, Loss, Removal};
 
 use super::certificates::Certificates;
@@ -108,19 +107,6 @@ pub(super) fn text(error: impl std::error::Error) -> String {
         source = inner.source();
     }
     out
-}
-
-pub(super) fn pod_event(pod: &Pod, kind_of_event: EventType, reason: &str, message: String) -> EventNote {
-    let m = &pod.metadata;
-    EventNote {
-        api_version: "v1".into(),
-        kind: "Pod".into(),
-        key: Key::new(meta(&m.namespace), meta(&m.name)),
-        uid: meta(&m.uid).to_owned(),
-        kind_of_event,
-        reason: reason.to_owned(),
-        message,
-    }
 }
 
 /// What an executor is made of.
@@ -219,7 +205,7 @@ impl Executor {
 
     /// Recorded whenever the API takes it: a pod's life does not wait for that.
     fn event(&self, pod: &Pod, kind_of_event: EventType, reason: &str, message: String) {
-        self.events.push(pod_event(pod, kind_of_event, reason, message));
+        self.events.push(EventNote::about::<Pod>(&pod.metadata, kind_of_event, reason, message));
     }
 
     async fn prepare(&self, pod: &Pod, runtime: &PodRuntime) -> Result<(), Refusal> {

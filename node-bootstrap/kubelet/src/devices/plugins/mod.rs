@@ -23,7 +23,6 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use parking_lot::{Mutex, MutexGuard};
 use wheelhouse_kinds::core::pod::is_terminal;
 use wheelhouse_kinds::plan::{EventNote, EventType};
-use wheelhouse_kinds::view::Key;
 use wheelhouse_runtime::shutdown::{StopHandle, stop_pair};
 
 use self::connection::Connection;
@@ -114,15 +113,7 @@ impl DevicePlugins {
         self.context.status_changed.notify_one();
         for (uid, id, health) in changes {
             if let (Some(view), Some(message)) = (self.context.shared.pod(&uid), problem(resource, &id, health)) {
-                self.context.events.push(EventNote {
-                    api_version: "v1".into(),
-                    kind: "Pod".into(),
-                    key: Key::new(meta(&view.pod.metadata.namespace), meta(&view.pod.metadata.name)),
-                    uid: uid.clone(),
-                    kind_of_event: EventType::Warning,
-                    reason: "DeviceUnhealthy".into(),
-                    message,
-                });
+                self.context.events.push(EventNote::about::<Pod>(&view.pod.metadata, EventType::Warning, "DeviceUnhealthy", message));
             }
             // Fails only when the kubelet is stopping.
             let _ = self.context.commands.send(Command::Refresh { uid }).await;

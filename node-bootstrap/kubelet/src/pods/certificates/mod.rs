@@ -25,10 +25,9 @@ use tokio::task::JoinSet;
 use wheelhouse_base::{Clock, Timestamp};
 use wheelhouse_client::Client;
 use wheelhouse_client::events::EventQueue;
-use wheelhouse_kinds::plan::EventType;
+use wheelhouse_kinds::plan::{EventNote, EventType};
 use wheelhouse_pki::{CertificateInfo, certificates_from_pem};
 
-use super::executor::pod_event;
 use crate::spec::{SourceFiles, SourceId, meta};
 use crate::volumes::{payload, projected_place, sub_path};
 use request::{Answer, Requester};
@@ -180,7 +179,7 @@ impl Renewal {
     }
 
     fn warn(&self, reason: &str, message: String) {
-        self.events.push(pod_event(&self.pod, EventType::Warning, reason, message));
+        self.events.push(EventNote::about::<Pod>(&self.pod.metadata, EventType::Warning, reason, message));
     }
 }
 
