@@ -78,7 +78,7 @@ pub fn read() -> Machine {
 }
 
 /// Of a folder with one folder for each size, `hugepages-2048kB`.
-fn huge_pages(folder: &Path) -> Vec<(u64, u64)> {
+pub(crate) fn huge_pages(folder: &Path) -> Vec<(u64, u64)> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();
     let mut sizes: Vec<(u64, u64)> = entries
         .filter_map(|entry| {

@@ -55,7 +55,7 @@ fn quantity(text: String) -> Quantity {
 }
 
 /// KiB in the largest binary unit that holds them exactly, as quantities are written: `2Mi`, `0`.
-fn binary(kib: u64) -> String {
+pub(crate) fn binary(kib: u64) -> String {
     match kib {
         0 => "0".to_owned(),
         kib if kib.is_multiple_of(1 << 20) => format!("{}Gi", kib >> 20),

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use super::IdSet;
+use crate::node::{machine, object};
 
 /// Bytes by resource name: `memory`, `hugepages-2Mi`.
 pub type Amounts = BTreeMap<String, u64>;
@@ -25,7 +26,7 @@ pub struct NumaNode {
 
 impl Topology {
     pub fn of_machine() -> Self {
-        Self::read(Path::new("/sys/devices/system"), crate::node::machine::memory().total)
+        Self::read(Path::new("/sys/devices/system"), machine::memory().total)
     }
 
     /// A kernel without NUMA support has one node with `total_memory`.
@@ -80,23 +81,12 @@ impl Topology {
 
 /// `MemTotal` includes the huge pages, which are resources of their own.
 fn memory(node: &Path) -> Amounts {
-    let mut amounts = Amounts::new();
-    for entry in fs::read_dir(node.join("hugepages")).into_iter().flatten().flatten() {
-        let kib = entry.file_name().to_str().and_then(|name| name.strip_prefix("hugepages-")?.strip_suffix("kB")?.parse::<u64>().ok());
-        let pages = fs::read_to_string(entry.path().join("nr_hugepages")).ok().and_then(|count| count.trim().parse::<u64>().ok());
-        if let (Some(kib), Some(pages)) = (kib, pages) {
-            amounts.insert(huge_page_resource(kib), kib * 1024 * pages);
-        }
-    }
+    let sizes = machine::huge_pages(&node.join("hugepages")).into_iter();
+    let mut amounts: Amounts = sizes.map(|(kib, pages)| (format!("hugepages-{}", object::binary(kib)), kib * 1024 * pages)).collect();
     let info = fs::read_to_string(node.join("meminfo")).unwrap_or_default();
     let kib = info.split_whitespace().skip_while(|word| *word != "MemTotal:").nth(1).and_then(|kib| kib.parse::<u64>().ok()).unwrap_or(0);
     amounts.insert(MEMORY.to_owned(), (kib * 1024).saturating_sub(amounts.values().sum()));
     amounts
-}
-
-fn huge_page_resource(kib: u64) -> String {
-    let (shift, unit) = [(20, "Gi"), (10, "Mi")].into_iter().find(|(shift, _)| kib.trailing_zeros() >= *shift).unwrap_or((0, "Ki"));
-    format!("hugepages-{}{unit}", kib >> shift)
 }
 
 #[cfg(test)]
