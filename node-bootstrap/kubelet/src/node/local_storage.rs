@@ -11,7 +11,7 @@ use wheelhouse_meta::Quantity;
 use crate::config::KubeletConfig;
 use crate::lifecycle::is_sidecar;
 use crate::spec::meta;
-use crate::spec::resources::limit;
+use crate::spec::resources::{limit, peak};
 
 const RESOURCE: &str = "ephemeral-storage";
 
@@ -63,16 +63,8 @@ pub fn exceeded(pod: &Pod, used: &Used) -> Option<String> {
 fn pod_limit(pod: &Pod) -> Option<i64> {
     let spec = pod.spec.as_ref()?;
     let own = |container: &Container| limit(container.resources.as_ref(), RESOURCE).map_or(0, |limit| limit.value());
-    let (mut sidecars, mut peak) = (0_i64, 0);
-    for init in spec.init_containers.iter().flatten() {
-        let running = sidecars.saturating_add(own(init));
-        peak = peak.max(running);
-        if is_sidecar(init) {
-            sidecars = running;
-        }
-    }
-    let is_limited = peak > 0 || container_limits(pod).next().is_some();
-    is_limited.then(|| spec.containers.iter().map(own).fold(sidecars, i64::saturating_add).max(peak))
+    let total = peak(spec, |container| Some(own(container)))?;
+    (total > 0 || container_limits(pod).next().is_some()).then_some(total)
 }
 
 /// The directory that holds a pod's emptyDirs.

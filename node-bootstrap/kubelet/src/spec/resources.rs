@@ -169,7 +169,7 @@ pub fn pod_limits(pod: &Pod) -> PodLimits {
 }
 
 /// The largest sum over containers that run at the same time (KEP-753), or `None` if any container has no value.
-pub(super) fn peak(spec: &PodSpec, value: impl Fn(&Container) -> Option<i64>) -> Option<i64> {
+pub(crate) fn peak(spec: &PodSpec, value: impl Fn(&Container) -> Option<i64>) -> Option<i64> {
     let mut sidecars = 0_i64;
     let mut peak = 0;
     for container in spec.init_containers.iter().flatten() {
