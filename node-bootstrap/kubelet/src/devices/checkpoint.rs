@@ -59,15 +59,20 @@ impl<T: Default + Serialize + DeserializeOwned> Checkpoint<T> {
         }
         let directory = self.path.parent().ok_or(io::ErrorKind::NotFound)?;
         fs::create_dir_all(directory)?;
-        let staged = self.path.with_extension("next");
-        let mut file = fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&staged)?;
-        file.write_all(&bytes)?;
-        file.sync_all()?;
-        fs::rename(staged, &self.path)?;
-        fs::File::open(directory)?.sync_all()?;
+        replace_file(&self.path, &bytes)?;
         *saved = bytes;
         Ok(())
     }
+}
+
+/// Replaces a file atomically and durably. Only its owner can read it.
+pub fn replace_file(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let staged = path.with_extension("next");
+    let mut file = fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&staged)?;
+    file.write_all(bytes)?;
+    file.sync_all()?;
+    fs::rename(staged, path)?;
+    path.parent().map_or(Ok(()), |directory| fs::File::open(directory)?.sync_all())
 }
 
 #[cfg(test)]

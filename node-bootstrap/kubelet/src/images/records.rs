@@ -4,10 +4,8 @@
 //! secret first writes an intent. Unrecorded images of a repository with an intent must be pulled again, also after a crash.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
+use std::{fs, io};
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -15,6 +13,7 @@ use wheelhouse_base::Timestamp;
 
 use super::keyring::{Credential, repository};
 use crate::cri::Image;
+use crate::devices::checkpoint::replace_file;
 
 /// Proofs kept per image. A secret whose proof was dropped costs one more request to the registry.
 const MAX_PROOFS: usize = 200;
@@ -102,12 +101,7 @@ impl Records {
     }
 
     fn save(&self, state: &State) -> io::Result<()> {
-        let staged = self.path.with_extension("next");
-        let mut file = fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&staged)?;
-        file.write_all(&serde_json::to_vec(state)?)?;
-        file.sync_all()?;
-        fs::rename(staged, &self.path)?;
-        self.path.parent().map_or(Ok(()), |directory| fs::File::open(directory)?.sync_all())
+        replace_file(&self.path, &serde_json::to_vec(state)?)
     }
 }
 
