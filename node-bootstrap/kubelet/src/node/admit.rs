@@ -167,7 +167,7 @@ pub fn resize(pod: &Pod, others: &[Arc<Pod>], node: &NodeFacts) -> Result<(), (S
     Ok(())
 }
 
-fn short(resource: &str, requested: i64, used: i64, capacity: i64) -> Refused {
+pub(crate) fn short<N: std::fmt::Display>(resource: &str, requested: N, used: N, capacity: N) -> Refused {
     let message =
         format!("Pod was rejected: Node didn't have enough resource: {resource}, requested: {requested}, used: {used}, capacity: {capacity}");
     Refused { reason: format!("OutOf{resource}"), message }

@@ -9,7 +9,7 @@ use wheelhouse_base::Timestamp;
 
 use crate::devices::demand::{self, Lifetime};
 use crate::devices::edits::Edits;
-use crate::node::admit::Refused;
+use crate::node::admit::{self, Refused};
 use crate::pinning::IdSet;
 use crate::spec::meta;
 
@@ -194,9 +194,7 @@ impl Inventory {
             let used = others.iter().fold(0_u64, |used, other| used.saturating_add(peak(other, &resource)));
             let requested = peak(pod, &resource);
             if used.saturating_add(requested) > capacity {
-                let numbers = format!("requested: {requested}, used: {used}, capacity: {capacity}");
-                let message = format!("Pod was rejected: Node didn't have enough resource: {resource}, {numbers}");
-                return Err(Refused { reason: format!("OutOf{resource}"), message });
+                return Err(admit::short(&resource, requested, used, capacity));
             }
         }
         Ok(())
