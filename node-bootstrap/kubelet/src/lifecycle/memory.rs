@@ -8,6 +8,7 @@ use wheelhouse_base::Timestamp;
 
 use super::backoff::Backoff;
 use super::{Action, grace_of};
+use crate::spec::containers;
 use crate::spec::resources::{Applied, PodLimits};
 
 /// After a failure that is not a pull's: upstream's `backOffPeriod`.
@@ -215,10 +216,7 @@ impl Memory {
     /// Ends the waits that an update may have mended: a new image is pulled at once, and a container
     /// with a new image or new resources restarts at once.
     pub(crate) fn reset_backoffs(&mut self, old: &Pod, new: &Pod) {
-        fn containers(pod: &Pod) -> impl Iterator<Item = &Container> {
-            pod.spec.iter().flat_map(|spec| spec.init_containers.iter().flatten().chain(&spec.containers))
-        }
-        for (old, new) in containers(old).zip(containers(new)) {
+        for (old, new) in old.spec.iter().flat_map(containers).zip(new.spec.iter().flat_map(containers)) {
             if old.image != new.image {
                 self.backoffs.remove(&pull_key(&new.name));
                 self.failures.remove(&Operation::Container(new.name.clone()));

@@ -7,20 +7,17 @@ use k8s_openapi::api::core::v1::{Container, PodSpec};
 
 use super::containers::{Role, is_sidecar, restarts, rule_action};
 use crate::observed::{self, Exit, PodRuntime};
+use crate::spec::containers;
 
 const ACTION: &str = "RestartAllContainers";
 
-fn declared(spec: &PodSpec) -> impl Iterator<Item = &Container> {
-    spec.init_containers.iter().flatten().chain(&spec.containers)
-}
-
 pub(super) fn is_used(spec: &PodSpec) -> bool {
-    declared(spec).flat_map(|container| container.restart_policy_rules.iter().flatten()).any(|rule| rule.action == ACTION)
+    containers(spec).flat_map(|container| container.restart_policy_rules.iter().flatten()).any(|rule| rule.action == ACTION)
 }
 
 /// The round that a container belongs to if it starts now.
 pub fn round(spec: &PodSpec, runtime: &PodRuntime) -> u32 {
-    let rounds = declared(spec).filter_map(|container| {
+    let rounds = containers(spec).filter_map(|container| {
         let latest = runtime.latest(&container.name)?;
         let matching = latest.exit().filter(|exit| rule_action(container, exit) == Some(ACTION));
         let opens_next = matching.is_some_and(|exit| !(is_sidecar(container) && ended_before(spec, runtime, latest.round, exit)));
@@ -42,5 +39,5 @@ fn ended_before(spec: &PodSpec, runtime: &PodRuntime, round: u32, sidecar: &Exit
 /// Superseded containers that must stop before the next round starts.
 pub(super) fn survivors<'a>(spec: &'a PodSpec, runtime: &'a PodRuntime) -> impl Iterator<Item = &'a observed::Container> {
     let round = round(spec, runtime);
-    declared(spec).filter_map(|container| runtime.latest(&container.name)).filter(move |latest| latest.round < round && latest.is_running())
+    containers(spec).filter_map(|container| runtime.latest(&container.name)).filter(move |latest| latest.round < round && latest.is_running())
 }

@@ -81,7 +81,7 @@ pub fn oom_score(pod: &Pod, container: &Container, node: &NodeFacts) -> i64 {
 fn unassigned_share(spec: &PodSpec) -> i64 {
     let Some(whole) = request(spec.resources.as_ref(), "memory") else { return 0 };
     let claimed = peak(spec, |container| Some(requested(container))).unwrap_or(0);
-    let containers = spec.containers.iter().chain(spec.init_containers.iter().flatten()).count();
+    let containers = super::containers(spec).count();
     (whole.value() - claimed).max(0) / i64::try_from(containers.max(1)).unwrap_or(i64::MAX)
 }
 

@@ -19,7 +19,7 @@ pub mod user_namespace;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use k8s_openapi::api::core::v1::{ConfigMap, Pod, Secret};
+use k8s_openapi::api::core::v1::{ConfigMap, Container, Pod, PodSpec, Secret};
 use wheelhouse_kinds::core::pod::qos::qos_class;
 use wheelhouse_schema::Minor;
 
@@ -129,6 +129,11 @@ pub struct ConfigError(pub String);
 
 pub(crate) fn meta(value: &Option<String>) -> &str {
     value.as_deref().unwrap_or_default()
+}
+
+/// The init containers and then the main ones, without the ephemeral ones.
+pub(crate) fn containers(spec: &PodSpec) -> impl Iterator<Item = &Container> {
+    spec.init_containers.iter().flatten().chain(&spec.containers)
 }
 
 /// The pod's QoS class. The API server chose it by the rules of the minor that it had then, so an upgrade moves no pod to another cgroup.

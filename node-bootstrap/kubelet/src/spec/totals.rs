@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use k8s_openapi::api::core::v1::{Container, PodSpec, ResourceRequirements};
+use k8s_openapi::api::core::v1::{PodSpec, ResourceRequirements};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity as ApiQuantity;
 use wheelhouse_meta::Quantity;
 
+use super::containers;
 use super::resources::{limit, request};
 use crate::lifecycle::is_sidecar;
 
@@ -42,10 +43,6 @@ pub(crate) fn pod_level(mut reported: ResourceRequirements, wanted: &ResourceReq
         *list = list.take().zip(names.as_ref()).map(|(all, names)| all.into_iter().filter(|(name, _)| names.contains_key(name)).collect());
     }
     reported
-}
-
-fn containers(spec: &PodSpec) -> impl Iterator<Item = &Container> {
-    spec.containers.iter().chain(spec.init_containers.iter().flatten())
 }
 
 fn total(spec: &PodSpec, name: &str, amount: Amount) -> ApiQuantity {

@@ -10,7 +10,7 @@ pub(super) const MEDIUM: &str = "HugePages";
 /// In bytes. The pod must request pages of that size, because its cgroup allows no others.
 pub(super) fn page_size(pod: &Pod, medium: &str) -> Result<i64, String> {
     let bytes = |size: &str| Quantity::parse(size).ok().map(|size| size.value());
-    let containers = pod.spec.iter().flat_map(|spec| spec.containers.iter().chain(spec.init_containers.iter().flatten()));
+    let containers = pod.spec.iter().flat_map(crate::spec::containers);
     let resources = containers.filter_map(|container| container.resources.as_ref()).chain(pod.spec.iter().filter_map(|spec| spec.resources.as_ref()));
     let names = resources.flat_map(|resources| resources.requests.iter().chain(&resources.limits).flat_map(|amounts| amounts.keys()));
     let mut sizes: BTreeSet<i64> = names.filter_map(|name| bytes(name.strip_prefix("hugepages-")?)).collect();

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use k8s_openapi::api::core::v1::{Container, Pod, PodResourceClaim};
 use k8s_openapi::api::resource::v1::ResourceClaim;
 
-use crate::spec::meta;
+use crate::spec::{containers, meta};
 
 /// A ResourceClaim in the pod's namespace.
 #[derive(Debug, PartialEq, Eq)]
@@ -44,8 +44,7 @@ pub fn of_container<'a>(pod: &'a Pod, container: &'a Container) -> Result<Vec<(&
 
 /// For each entry of the container's `resources.claims`: its name in `allocatedResourcesStatus`, the ResourceClaim and the request.
 pub fn by_status_name<'a>(pod: &'a Pod, container: &str) -> Vec<(String, &'a str, Option<&'a str>)> {
-    let mut containers = pod.spec.iter().flat_map(|spec| spec.init_containers.iter().flatten().chain(&spec.containers));
-    let container = containers.find(|found| found.name == container);
+    let container = pod.spec.iter().flat_map(containers).find(|found| found.name == container);
     let claims = container.and_then(|container| container.resources.as_ref()?.claims.as_ref()).into_iter().flatten();
     let used = claims.filter_map(|claim| {
         let reference = resolve(pod, entries(pod).find(|entry| entry.name == claim.name)?).ok()??;
