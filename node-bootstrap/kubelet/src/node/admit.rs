@@ -9,7 +9,7 @@ use crate::cri::Profile;
 use crate::cri::api::SupplementalGroupsPolicy;
 use crate::spec::resources::request;
 pub use crate::spec::totals::requests;
-use crate::spec::{NodeFacts, qos, security, sysctls};
+use crate::spec::{CRITICAL_PRIORITY, NodeFacts, qos, security, sysctls};
 
 /// A refusal as the pod's status shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,9 +17,6 @@ pub struct Refused {
     pub reason: String,
     pub message: String,
 }
-
-/// Pods with at least this priority come even to a node that is short of something: `system-cluster-critical`.
-const CRITICAL: i32 = 2_000_000_000;
 
 /// The node that a pod comes to.
 pub struct Host<'a> {
@@ -78,7 +75,8 @@ fn pressed(spec: &PodSpec, class: &str, pressure: &Pressure) -> Result<(), Refus
     let memory = pressure.memory && class == "BestEffort" && !tolerates("node.kubernetes.io/memory-pressure");
     let held = [(memory, "MemoryPressure"), (pressure.disk, "DiskPressure"), (pressure.pids, "PIDPressure")];
     let names: Vec<&str> = held.into_iter().filter(|(held, _)| *held).map(|(_, name)| name).collect();
-    if names.is_empty() || spec.priority.is_some_and(|priority| priority >= CRITICAL) {
+    // A critical pod is admitted even to a node under pressure.
+    if names.is_empty() || spec.priority.is_some_and(|priority| priority >= CRITICAL_PRIORITY) {
         return Ok(());
     }
     Err(Refused { reason: "Evicted".into(), message: format!("The node had condition: [{}]. ", names.join(" ")) })

@@ -10,6 +10,7 @@ use wheelhouse_base::Timestamp;
 
 use super::machine::{Memory, Space};
 use super::object::{MEMORY_RESERVE, Pressure};
+use crate::spec::memory::is_critical;
 use crate::spec::resources::request;
 
 /// `nodefs.available<10%`, and of inodes half as much: upstream's `nodefs.inodesFree<5%`.
@@ -133,10 +134,6 @@ pub struct Candidate {
 
 /// Which pod goes: one over its request before one below, then the lowest priority, then the one most over. Critical pods and static ones stay.
 pub fn choose(resource: Resource, candidates: &[Candidate]) -> Option<&Candidate> {
-    let spared = |pod: &Pod| {
-        let priority = pod.spec.as_ref().and_then(|spec| spec.priority).unwrap_or(0);
-        priority >= 2_000_000_000 || crate::pods::is_static(pod)
-    };
     let rank = |candidate: &&Candidate| {
         let used = match resource {
             Resource::Memory => candidate.memory,
@@ -146,7 +143,7 @@ pub fn choose(resource: Resource, candidates: &[Candidate]) -> Option<&Candidate
         let priority = candidate.pod.spec.as_ref().and_then(|spec| spec.priority).unwrap_or(0);
         (over > 0, -i64::from(priority), over)
     };
-    candidates.iter().filter(|candidate| !spared(&candidate.pod)).max_by_key(rank)
+    candidates.iter().filter(|candidate| !is_critical(&candidate.pod)).max_by_key(rank)
 }
 
 fn requested(pod: &Pod, resource: Resource) -> i64 {

@@ -5,10 +5,10 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::Pod;
 use serde::{Deserialize, Serialize};
 
+use crate::spec::CRITICAL_PRIORITY;
+
 /// The agent's systemd unit waits slightly longer than this.
 pub const MAX_GRACE_SECONDS: u64 = 600;
-/// The priority of `system-cluster-critical`.
-const CRITICAL_PRIORITY: i32 = 2_000_000_000;
 
 /// Stored in `node.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

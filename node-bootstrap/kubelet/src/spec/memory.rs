@@ -6,14 +6,12 @@ use k8s_openapi::api::core::v1::{Container, Pod, PodSpec};
 
 use super::resources::{limit, peak, request};
 use super::settings::SwapBehavior;
-use super::{NodeFacts, labels};
+use super::{CRITICAL_PRIORITY, NodeFacts, labels};
 use crate::cri::api::HugepageLimit;
 use crate::lifecycle::is_sidecar;
 
 const BEST_EFFORT_OOM: i64 = 1000;
 const GUARANTEED_OOM: i64 = -997;
-/// The priority of `system-cluster-critical`.
-const CRITICAL_PRIORITY: i32 = 2_000_000_000;
 
 /// The machine's huge pages of one size.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -115,7 +113,7 @@ fn requested(container: &Container) -> i64 {
 }
 
 /// Static pods and those of the two system priority classes.
-fn is_critical(pod: &Pod) -> bool {
+pub(crate) fn is_critical(pod: &Pod) -> bool {
     let source = pod.metadata.annotations.as_ref().and_then(|annotations| annotations.get(labels::STATIC_SOURCE));
     let priority = pod.spec.as_ref().and_then(|spec| spec.priority);
     source.is_some_and(|source| source == "file") || priority.is_some_and(|priority| priority >= CRITICAL_PRIORITY)

@@ -27,6 +27,9 @@ use crate::cri::Profile;
 use memory::HugePages;
 use settings::{CgroupDriver, ContainerSettings};
 
+/// The priority of `system-cluster-critical`.
+pub(crate) const CRITICAL_PRIORITY: i32 = 2_000_000_000;
+
 /// Objects that a pod refers to, as they were read for it. Absent is known to be absent.
 #[derive(Clone, Debug, Default)]
 pub struct References {
