@@ -21,6 +21,7 @@ use crate::args::DEFAULT_STATE_DIR;
 use crate::containerd;
 use crate::layout::{FOREIGN_CONFIG, FOREIGN_PLUGINS, Layout, NodeFile};
 use crate::network::{PartError, link_plugins};
+use crate::own_files::remove_if_present;
 
 const LOOPBACK: &str = "loopback";
 
@@ -105,7 +106,7 @@ fn link(target: &Path, path: &Path) -> io::Result<()> {
         return Ok(());
     }
     let next = path.with_extension("next");
-    remove(&next)?;
+    remove_if_present(&next)?;
     symlink(target, &next)?;
     fs::rename(&next, path)
 }
@@ -114,19 +115,12 @@ fn remove_shared(layout: &Layout) -> io::Result<()> {
     let plugin = layout.cni_plugins().join(PLUGIN);
     let loopback = layout.cni_plugins().join(LOOPBACK);
     if loopback.canonicalize().ok() == plugin.canonicalize().ok() {
-        remove(&loopback)?;
+        remove_if_present(&loopback)?;
     }
     for path in [layout.cni_config().join(CONFIG_FILE), plugin, layout.cni_config(), layout.cni_plugins()] {
-        remove(&path)?;
+        remove_if_present(&path)?;
     }
     Ok(())
-}
-
-fn remove(path: &Path) -> io::Result<()> {
-    match fs::remove_file(path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        result => result,
-    }
 }
 
 #[cfg(test)]

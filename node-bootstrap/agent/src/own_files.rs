@@ -75,6 +75,13 @@ pub fn names(directory: &Path) -> io::Result<BTreeSet<String>> {
     }
 }
 
+pub fn remove_if_present(file: &Path) -> io::Result<()> {
+    match fs::remove_file(file) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+        result => result,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

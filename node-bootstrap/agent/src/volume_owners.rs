@@ -12,11 +12,13 @@
 //! its name instead.
 
 use std::fs::{self, DirBuilder};
-use std::io::{self, ErrorKind};
+use std::io;
 use std::os::unix::fs::{DirBuilderExt, symlink};
 use std::path::{Path, PathBuf};
 
 use wheelhouse_kinds::core::persistentvolume::node_disk::is_volume_name;
+
+use crate::own_files::{names, remove_if_present};
 
 const RECORD_SUFFIX: &str = ".cluster";
 const DIRECTORY_PREFIX: &str = "cluster.";
@@ -109,17 +111,10 @@ impl Owners {
     }
 
     fn forget(&self, volume: &str) -> io::Result<()> {
-        fs::remove_file(self.record(volume)).or_else(|error| if error.kind() == ErrorKind::NotFound { Ok(()) } else { Err(error) })
+        remove_if_present(&self.record(volume))
     }
 
     fn record(&self, volume: &str) -> PathBuf {
         self.directory.join(format!("{volume}{RECORD_SUFFIX}"))
-    }
-}
-
-fn names(directory: &Path) -> io::Result<Vec<String>> {
-    match fs::read_dir(directory) {
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
-        listed => listed?.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned())).collect(),
     }
 }

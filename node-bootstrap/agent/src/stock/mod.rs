@@ -170,10 +170,7 @@ fn write(layout: &Layout, file: &NodeFile, network: &ClusterNetwork) -> Result<(
     if !current.exists() {
         layout.save(&at.join("pki").join(FIRST), &layout.text(&layout.client())?)?;
         let failed = |source| StockError::Pki { path: current.clone(), source };
-        match std::fs::remove_file(&current) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(failed(error)),
-            _ => symlink(FIRST, &current).map_err(failed)?,
-        }
+        crate::own_files::remove_if_present(&current).and_then(|()| symlink(FIRST, &current)).map_err(failed)?;
     }
     Ok(())
 }
