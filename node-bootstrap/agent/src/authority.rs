@@ -20,7 +20,7 @@ use rustls::pki_types::ServerName;
 use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio_rustls::TlsConnector;
-use wheelhouse_client::{Client, PatchKind, Target};
+use wheelhouse_client::{Client, PatchKind};
 use wheelhouse_kubelet::server::Server;
 use wheelhouse_pki::{SIGNING_CAS_ANNOTATION, TRUSTED_CAS_ANNOTATION, certificates_from_pem, is_signed_by, spki_hash};
 use wheelhouse_runtime::{Stop, tls};
@@ -96,8 +96,7 @@ impl Follower {
 
     /// As with kubeadm, the bootstrap policy grants `cluster-info` to anonymous clients only.
     async fn published(&self, trusted: &str) -> anyhow::Result<Option<String>> {
-        let target = Target { address: self.file.endpoint.clone(), server_name: self.file.server_name.clone() };
-        let info: Option<Value> = anonymous(target, trusted)?.api("", "v1", "configmaps", "kube-public").find("cluster-info").await?;
+        let info: Option<Value> = anonymous(self.file.target(), trusted)?.api("", "v1", "configmaps", "kube-public").find("cluster-info").await?;
         let kubeconfig = info.as_ref().and_then(|info| info["data"]["kubeconfig"].as_str()).unwrap_or_default();
         let data = kubeconfig.lines().find_map(|line| line.trim().strip_prefix("certificate-authority-data: "));
         Ok(data.and_then(|data| String::from_utf8(STANDARD.decode(data).ok()?).ok()))

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use k8s_openapi::api::core::v1::Node;
 use wheelhouse_base::{Clock, SystemClock};
-use wheelhouse_client::{Client, ClientError, Target};
+use wheelhouse_client::{Client, ClientError};
 use wheelhouse_kubelet::node::machine;
 use wheelhouse_pki::{certificates_from_pem, is_signed_by, spki_hash};
 
@@ -150,7 +150,7 @@ async fn enrol_in_time(layout: &Layout, file: &NodeFile, flags: &Join) -> Result
 /// Trust and the first certificate.
 async fn enrol(layout: &Layout, file: &NodeFile, flags: &Join) -> Result<(), JoinError> {
     let now = SystemClock.now();
-    let target = Target { address: file.endpoint.clone(), server_name: file.server_name.clone() };
+    let target = file.target();
     let usable = layout.text(&layout.client()).is_ok_and(|pem| credentials::is_usable(&pem, &file.node_name, now));
     if usable && layout.read().is_ok() && layout.text(&layout.ca()).is_ok() && !missed_rotation(layout, file, flags).await {
         if file.stock {

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use k8s_openapi::api::core::v1::Taint;
 use serde::{Deserialize, Serialize};
-use wheelhouse_client::Client;
+use wheelhouse_client::{Client, Target};
 use wheelhouse_kubelet::KubeletConfig;
 use wheelhouse_kubelet::images::ImageSettings;
 use wheelhouse_kubelet::pinning::PinningSettings;
@@ -64,6 +64,13 @@ pub struct NodeFile {
     pub network: NetworkFlags,
     #[serde(default, skip_serializing_if = "is_default")]
     pub no_self_upgrade: bool,
+}
+
+impl NodeFile {
+    /// The cluster's API server.
+    pub(crate) fn target(&self) -> Target {
+        Target { address: self.endpoint.clone(), server_name: self.server_name.clone() }
+    }
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {

@@ -14,7 +14,7 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
-use wheelhouse_client::{Client, ClientError, ListOptions, PatchKind, Target, Transport};
+use wheelhouse_client::{Client, ClientError, ListOptions, PatchKind, Transport};
 use wheelhouse_kinds::core::node::LEAVING;
 use wheelhouse_kubelet::cri::Runtime;
 use wheelhouse_kubelet::csi::layout::ensure_no_content;
@@ -54,8 +54,7 @@ pub enum LeaveError {
 pub async fn leave(flags: &Leave) -> Result<(), LeaveError> {
     let layout = Layout::new(&flags.place);
     let file = layout.read()?;
-    let target = Target { address: file.endpoint.clone(), server_name: file.server_name.clone() };
-    let transport = NodeTransport::new(target, layout.text(&layout.ca())?, &layout.text(&layout.client())?)?;
+    let transport = NodeTransport::new(file.target(), layout.text(&layout.ca())?, &layout.text(&layout.client())?)?;
     let client = Client::new(transport as Arc<dyn Transport>).user_agent("wheelhouse-node");
     match drain(&client, &file, flags).await? {
         Ok(()) => {}

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot, watch};
 use wheelhouse_base::{Clock, SystemClock};
-use wheelhouse_client::{Client, Target};
+use wheelhouse_client::Client;
 use wheelhouse_kubelet::cri::Runtime;
 use wheelhouse_kubelet::server::Server;
 use wheelhouse_kubelet::volumes::trash::Trash;
@@ -93,9 +93,8 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
         containerd::ensure(&layout, &file, &runtime).await?;
         containerd::seed(&layout).await;
     }
-    let target = Target { address: file.endpoint.clone(), server_name: file.server_name.clone() };
     let authority = layout.text(&layout.ca())?;
-    let transport = NodeTransport::new(target, authority.clone(), &layout.text(&layout.client())?)?;
+    let transport = NodeTransport::new(file.target(), authority.clone(), &layout.text(&layout.client())?)?;
     let metrics = Metrics::default();
     let measured = MeasuredTransport::new(Arc::clone(&transport), &file.endpoint, metrics.clone());
     let client = Client::new(Arc::new(measured)).user_agent("wheelhouse-node").with_node_informers();

@@ -22,7 +22,7 @@ use anyhow::Context;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::Command;
 use tokio::sync::oneshot;
-use wheelhouse_client::{Client, Target, Transport};
+use wheelhouse_client::{Client, Transport};
 use wheelhouse_runtime::{Metrics, Tasks};
 
 use crate::args::Place;
@@ -72,8 +72,7 @@ pub async fn run(place: &Place) -> anyhow::Result<()> {
     let layout = Layout::new(place);
     let file = layout.read()?;
     let network = ClusterNetwork::kept(&layout).context("the cluster's network configuration is not cached")?;
-    let target = Target { address: file.endpoint.clone(), server_name: file.server_name.clone() };
-    let transport = NodeTransport::new(target, layout.text(&layout.ca())?, &layout.text(&layout.client())?)?;
+    let transport = NodeTransport::new(file.target(), layout.text(&layout.ca())?, &layout.text(&layout.client())?)?;
     let client = Client::new(transport as Arc<dyn Transport>).user_agent("wheelhouse-node").with_node_informers();
 
     let tasks = Tasks::new("stand-in");
