@@ -20,7 +20,6 @@ use std::time::Duration;
 
 use anyhow::Context;
 use tokio::io::{AsyncBufReadExt, BufReader};
-use tokio::process::Command;
 use tokio::sync::oneshot;
 use wheelhouse_client::{Client, Transport};
 use wheelhouse_runtime::{Metrics, Tasks};
@@ -30,6 +29,7 @@ use crate::layout::{Layout, LayoutError};
 use crate::network::ClusterNetwork;
 use crate::processes;
 use crate::transport::NodeTransport;
+use crate::upgrade::launch;
 
 /// An agent that is not back by then was stopped, not restarted.
 const LIFETIME: Duration = Duration::from_secs(300);
@@ -57,10 +57,7 @@ pub async fn start(layout: &Layout) -> anyhow::Result<()> {
 pub(crate) async fn start_within(layout: &Layout, timeout: Duration) -> anyhow::Result<()> {
     keep(layout)?;
     let log = layout.run().join("stand-in.log");
-    // This path still leads to the running build after an upgrade has replaced the file.
-    let mut command = Command::new("/proc/self/exe");
-    command.arg0("wheelhouse-node").arg("stand-in").arg("--state-dir").arg(layout.state()).arg("--run-dir").arg(layout.run());
-    let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(File::create(&log)?).process_group(0).spawn()?;
+    let mut child = launch::detached(layout, "stand-in").stdout(Stdio::piped()).stderr(File::create(&log)?).spawn()?;
     let mut lines = BufReader::new(child.stdout.take().expect("standard output is piped")).lines();
     let line = tokio::time::timeout(timeout, lines.next_line()).await;
     anyhow::ensure!(matches!(line, Ok(Ok(Some(_)))), "the stand-in is not listening; see {}", log.display());

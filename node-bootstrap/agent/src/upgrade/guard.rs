@@ -1,11 +1,8 @@
 //! A process of the old build that kills a new build which hangs.
 
 use std::io;
-use std::path::Path;
-use std::process::Stdio;
 
 use rustix::process::{Pid, Signal, kill_process};
-use tokio::process::Command;
 use tokio::time::{Instant, sleep};
 use wheelhouse_tenant_types::agent_protocol::trial_limit_seconds;
 
@@ -15,8 +12,7 @@ use crate::layout::Layout;
 
 /// Call it after recording the trial.
 pub(super) fn start(layout: &Layout) -> io::Result<()> {
-    let mut command = Command::from(launch::command(layout, Path::new(launch::OWN_PROGRAM), "guard-trial"));
-    command.arg0("wheelhouse-node").stdin(Stdio::null()).process_group(0).spawn().map(drop)
+    launch::detached(layout, "guard-trial").spawn().map(drop)
 }
 
 /// `wheelhouse-node guard-trial`. Exits with the trial, or with the agent.

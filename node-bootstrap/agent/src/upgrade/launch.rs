@@ -4,7 +4,7 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use clap::Parser;
 use wheelhouse_base::{Clock, SystemClock};
@@ -45,7 +45,14 @@ pub fn run(layout: &Layout, program: &Path) -> io::Error {
     command.args(Cli::try_parse().ok().map(|cli| format!("--log-format={}", cli.log_format))).exec()
 }
 
-pub(super) fn command(layout: &Layout, program: &Path, name: &str) -> Command {
+/// A command of this build, in a process group of its own so that it outlives the agent.
+pub fn detached(layout: &Layout, name: &str) -> tokio::process::Command {
+    let mut command = command(layout, Path::new(OWN_PROGRAM), name);
+    command.arg0("wheelhouse-node").stdin(Stdio::null()).process_group(0);
+    command.into()
+}
+
+fn command(layout: &Layout, program: &Path, name: &str) -> Command {
     let mut command = Command::new(program);
     command.arg(name).arg("--state-dir").arg(layout.state()).arg("--run-dir").arg(layout.run());
     command
