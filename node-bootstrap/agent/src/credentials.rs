@@ -112,7 +112,7 @@ pub fn renewal(pem: &str) -> Option<Timestamp> {
     Some(info.validity.not_before.plus(life * 7 / 10 + life * 2 / 10 * random / (1 << 16)))
 }
 
-fn first(pem: &str) -> Option<CertificateInfo> {
+pub(crate) fn first(pem: &str) -> Option<CertificateInfo> {
     certificates_from_pem(pem).into_iter().next().and_then(|der| CertificateInfo::parse(&der).ok())
 }
 

@@ -7,11 +7,10 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_client::{ResponseBody, Transport, TransportError};
-use wheelhouse_pki::{CertificateInfo, certificates_from_pem};
 use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::metrics::Counter;
 
-use crate::credentials::Purpose;
+use crate::credentials::{self, Purpose};
 use crate::layout::Layout;
 use crate::transport::NodeTransport;
 
@@ -70,8 +69,7 @@ pub fn page(layout: Layout, metrics: Metrics) -> impl Fn() -> String + Send + Sy
         // A registry of their own, so that no other port serves a stale value.
         let lifetimes = Metrics::default();
         for (name, path) in certificates {
-            let first = layout.text(&path).ok().and_then(|pem| certificates_from_pem(&pem).into_iter().next());
-            if let Some(certificate) = first.and_then(|der| CertificateInfo::parse(&der).ok()) {
+            if let Some(certificate) = layout.text(&path).ok().and_then(|pem| credentials::first(&pem)) {
                 let left = certificate.validity.not_after.as_secs() - SystemClock.now().as_secs();
                 lifetimes.gauge(name, "Seconds until the certificate expires.", &[]).set(left as f64);
             }

@@ -35,7 +35,7 @@ const NAME: &str = "wheelhouse-network";
 const RETRY: Duration = Duration::from_secs(1);
 /// Where kube-proxy answers `/healthz`; upstream's port.
 pub const HEALTH_PORT: u16 = 10256;
-const DNS_PORT: u16 = 53;
+pub(crate) const DNS_PORT: u16 = 53;
 /// Names under which the runtime starts plugins: the network's own, and the one that every runtime asks for beside it.
 const PLUGINS: [&str; 2] = [wheelhouse_cni::PLUGIN, "loopback"];
 

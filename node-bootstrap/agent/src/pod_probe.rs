@@ -27,7 +27,7 @@ use wheelhouse_kubelet::cri::{Runtime, api};
 use wheelhouse_kubelet::spec::cgroups;
 
 use crate::layout::NodeFile;
-use crate::network::ClusterNetwork;
+use crate::network::{ClusterNetwork, DNS_PORT};
 
 /// The sandbox's name and namespace. No namespace has a dot, so no NetworkPolicy applies to it.
 const NAME: &str = "probe.wheelhouse.dev";
@@ -35,7 +35,6 @@ const NAME: &str = "probe.wheelhouse.dev";
 const SANDBOX_TIMEOUT: Duration = Duration::from_secs(20);
 const CLEANUP_TIMEOUT: Duration = Duration::from_secs(10);
 const PACKET_TIMEOUT: Duration = Duration::from_secs(2);
-const DNS_PORT: u16 = 53;
 const API_PORT: u16 = 443;
 
 /// How far a probe has come. Each step needs the earlier ones.
