@@ -48,6 +48,9 @@ pub struct Inventory {
     pub holders: Vec<Holder>,
     /// The [`retention`](crate::group_volumes::retention) of each retained machine, by its ID.
     pub retentions: BTreeMap<String, String>,
+    /// The nodes of terminated machines whose PersistentVolumes still exist, oldest first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub terminated: Vec<String>,
 }
 
 /// What a group's users have given up, and the controller has not removed yet.

@@ -178,7 +178,9 @@ impl Controller {
             }
             Action::Terminate { instance, .. } => {
                 memory.consoles.remove(instance.id());
-                self.switched(memory, instance.terminate(&*self.provider).await)
+                let result = instance.terminate(&*self.provider).await;
+                memory.failed_terminations.extend(result.is_err().then(|| instance.id().to_owned()));
+                self.switched(memory, result)
             }
             Action::Retain { instance, until } => self.switched(memory, self.provider.retain(instance, *until).await),
             Action::Rejoin { instance } => self.rejoin(group, owner, cluster.ok_or(Cut::Failed)?, memory, instance).await,

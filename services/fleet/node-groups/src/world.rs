@@ -222,6 +222,8 @@ pub struct Memory {
     pub expired_since: BTreeMap<String, i64>,
     /// Since when the group has had the record of a deletion, without being deleted.
     pub deletion_awaited_since: Option<i64>,
+    /// Machines whose termination has failed since the last plan.
+    pub failed_terminations: BTreeSet<String>,
     /// When each machine was stopped to get a new token.
     pub restarted_at: BTreeMap<String, i64>,
     /// Machines that were launched under the cluster's current CA.

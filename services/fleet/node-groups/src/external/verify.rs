@@ -3,11 +3,12 @@
 //! | The list | Evidence against it | Result |
 //! |---|---|---|
 //! | Lacks a machine, or shows it stopped or retained | Its Node is ready | The list is rejected |
-//! | Lacks a machine | It holds volumes | The machine keeps its place, as `unlisted` |
+//! | Lacks a machine | It holds volumes, and the group has not terminated it | The machine keeps its place, as `unlisted` |
 //! | Shows a machine as incomplete | It holds volumes | It can still be retained |
 
 use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::{Blocker, InstanceStatus, reason};
+use wheelhouse_tenant_types::consent::Inventory;
 use wheelhouse_tenant_types::group_volumes;
 
 use super::protocol::name_prefix;
@@ -47,7 +48,9 @@ pub(crate) fn verify(group: &NodeGroup, cluster: &ClusterSeen, mut listed: Vec<I
         let ordinal = (node.name[prefix.len()..].parse().ok()).filter(|ordinal| (1..=last_ordinal).contains(ordinal))?;
         Some(InstanceStatus { id: format!("{prefix}{ordinal}"), node: node.name.clone(), ordinal, ..InstanceStatus::default() })
     });
-    for known in known.iter().cloned().chain(of_nodes).filter(|known| holds_volumes(&known.node)) {
+    // PersistentVolumes outlast their machine, and a stale list can put that back into the status.
+    let terminated = Inventory::of(group).unwrap_or_default().terminated;
+    for known in known.iter().cloned().chain(of_nodes).filter(|known| holds_volumes(&known.node) && !terminated.contains(&known.node)) {
         if listed.iter().all(|instance| instance.id != known.id) {
             listed.push(unlisted(group, &known, can_stop));
         }

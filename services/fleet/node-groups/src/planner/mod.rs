@@ -244,6 +244,7 @@ impl<'w, 'm> Round<'w, 'm> {
         } else {
             self.report_blockers();
         }
+        self.remember_terminations();
         self.plan.annotations = self.report_record();
         let held = self.world.instances.is_some_and(|all| all.iter().any(|i| !i.has_left())) || !self.status.launches.is_empty();
         if self.deleting() && self.world.instances.is_some() && !held {

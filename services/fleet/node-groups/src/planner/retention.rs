@@ -22,6 +22,9 @@ use crate::action::Action;
 use crate::gate::{self, Consent, EXPIRY_DELAY, Facts, Verdict};
 use crate::world::{ClusterSeen, Instance};
 
+/// Bounds the inventory's list of terminated machines.
+const MAX_TERMINATED: usize = 200;
+
 impl<'w> Round<'w, '_> {
     pub(super) fn end(&mut self) {
         for at in 0..self.machines.len() {
@@ -60,6 +63,24 @@ impl<'w> Round<'w, '_> {
         };
         // A provider lists only the machines that carry the group's uid.
         Facts { is_ours: true, holds_claims, consent, can_retain: instance.can_retain }
+    }
+
+    /// Notes the machines that this plan terminates, so that their PersistentVolumes do not make them look lost later.
+    pub(super) fn remember_terminations(&mut self) {
+        let Some(instances) = self.world.instances else { return };
+        let failed = std::mem::take(&mut self.memory.failed_terminations);
+        let terminated = &mut self.inventory.terminated;
+        for instance in instances {
+            let is_ending = self.actions.iter().any(|action| matches!(action, Action::Terminate { instance: it, .. } if it.id() == instance.id));
+            let is_serving = self.machines.iter().any(|machine| machine.instance.id == instance.id && machine.going.is_none() && machine.ready());
+            if is_ending && !terminated.contains(&instance.node) {
+                terminated.push(instance.node.clone());
+            } else if !is_ending && (is_serving || failed.contains(&instance.id)) {
+                terminated.retain(|node| *node != instance.node);
+            }
+        }
+        terminated.retain(|node| self.world.cluster.holds_volumes(node) != Some(false));
+        terminated.drain(..terminated.len().saturating_sub(MAX_TERMINATED));
     }
 
     /// Stops the retained machines, and terminates those whose retention is over.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::super::cloud::DAY;
+use super::super::hypervisor::Lie;
 use super::pods;
 use super::site::Site;
 use super::user::{Storage, Target};
@@ -94,4 +95,35 @@ async fn the_old_data_of_a_recreated_claim_is_unknown_while_its_node_is_unreacha
     site.run(1).await;
     site.undo(0, false, true).await;
     site.assert_told("whose data is unknown");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_removed_machine_that_a_stale_list_shows_again_does_not_keep_a_place() {
+    let (mut site, machine) = shop(Storage::Owned).await;
+    let earlier = site.rack.lock().truth();
+    site.resize(Some(0));
+    site.run(8).await;
+    site.lie(Lie::Stale(earlier), "is stale");
+    site.run(3).await;
+    site.assert_told(&format!("{machine} NotReady"));
+    site.recover().await;
+    site.resize(Some(2));
+    site.run(10).await;
+    assert_eq!(site.open().len(), 2);
+    assert!(site.status().instances.iter().all(|known| known.id != machine));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_machine_that_survived_its_deletion_keeps_its_place_when_the_list_omits_it() {
+    let (mut site, machine) = shop(Storage::Owned).await;
+    site.rack.lock().stuck = Some(machine.clone());
+    site.resize(Some(0));
+    site.run(8).await;
+    site.assert_told(&format!("{machine} Terminating"));
+    site.cut_off(&machine, true);
+    site.resize(Some(2));
+    site.run(4).await;
+    site.lie(Lie::Omits(machine.clone()), "omits it");
+    site.run(15).await;
+    assert!(site.shown_holders().contains(&machine), "{}", site.oracle.story());
 }
