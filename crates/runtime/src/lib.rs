@@ -32,6 +32,7 @@ pub mod tasks;
 pub mod telemetry;
 pub mod tls;
 pub mod trace_context;
+mod weak_table;
 
 pub use certificate_files::CertificateFiles;
 pub use fairness::{cpu, cpu_time, lanes};
@@ -41,3 +42,4 @@ pub use metrics::Metrics;
 pub use problems::Problems;
 pub use shutdown::{Stop, StopHandle};
 pub use tasks::Tasks;
+pub use weak_table::WeakTable;

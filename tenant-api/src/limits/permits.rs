@@ -1,24 +1,19 @@
 //! Limits on how many requests of one account, or of one address, run at once.
 
-use std::collections::HashMap;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 
 use axum::body::Bytes;
-use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use wheelhouse_runtime::WeakTable;
 
 /// A semaphore for each account that holds a permit or waits for one.
 #[derive(Default)]
-pub struct Permits(Mutex<HashMap<String, Weak<Semaphore>>>);
+pub struct Permits(WeakTable<String, Semaphore>);
 
 impl Permits {
     /// The account's semaphore. A new one has `limit` permits.
     pub fn limited_to(&self, account: &str, limit: usize) -> Arc<Semaphore> {
-        let mut accounts = self.0.lock();
-        accounts.retain(|_, permits| permits.strong_count() > 0);
-        let permits = accounts.get(account).and_then(Weak::upgrade).unwrap_or_else(|| Arc::new(Semaphore::new(limit)));
-        accounts.insert(account.to_owned(), Arc::downgrade(&permits));
-        permits
+        self.0.share(account, Semaphore::new(limit))
     }
 }
 

@@ -12,11 +12,10 @@ pub mod issuers;
 #[cfg(test)]
 mod tests;
 
-use std::collections::HashMap;
 use std::io;
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::pin::pin;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -25,7 +24,6 @@ use http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode, Uri};
 use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
-use parking_lot::Mutex;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
 use tokio::net::TcpStream;
@@ -35,7 +33,7 @@ use tokio_rustls::TlsConnector;
 pub use filter::{Filter, FlagError};
 
 use crate::lenient_eof::lenient_eof;
-use crate::tls;
+use crate::{WeakTable, tls};
 
 /// For a whole call, from the wait for a permit to the last byte.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -60,7 +58,7 @@ struct Inner {
     filter: Filter,
     /// Blocks its thread.
     resolver: Box<Resolver>,
-    permits: Mutex<HashMap<String, Weak<Semaphore>>>,
+    permits: WeakTable<String, Semaphore>,
 }
 
 /// Where a call goes, and for whom.
@@ -117,7 +115,7 @@ impl Egress {
     }
 
     fn with_resolver(filter: Filter, resolver: Box<Resolver>) -> Self {
-        Self(Arc::new(Inner { filter, resolver, permits: Mutex::default() }))
+        Self(Arc::new(Inner { filter, resolver, permits: WeakTable::default() }))
     }
 
     pub fn filter(&self) -> &Filter {
@@ -175,7 +173,8 @@ impl Egress {
         headers.insert(ACCEPT, HeaderValue::from_static("application/json, */*"));
         headers.insert(USER_AGENT, HeaderValue::from_static("wheelhouse"));
         let call = async {
-            let permit = self.permits_of(target.account).acquire_owned().await.expect("the semaphore is never closed");
+            let permits = self.0.permits.share(target.account, Semaphore::new(CALLS_PER_ACCOUNT));
+            let permit = permits.acquire_owned().await.expect("the semaphore is never closed");
             let (resolved, _permit) = self.look_up(host, port, permit).await.map_err(|cause| EgressError::Lookup { host: host.to_owned(), cause })?;
             let addresses = self.filter().permitted(host, port, resolved);
             if addresses.is_empty() {
@@ -188,16 +187,6 @@ impl Egress {
             exchange(connector.connect(name, stream).await.map_err(EgressError::Tls)?, request).await
         };
         tokio::time::timeout(TIMEOUT, call).await.map_err(|_| EgressError::Timeout)?
-    }
-
-    fn permits_of(&self, account: &str) -> Arc<Semaphore> {
-        let mut all = self.0.permits.lock();
-        all.get(account).and_then(Weak::upgrade).unwrap_or_else(|| {
-            all.retain(|_, permits| permits.strong_count() > 0);
-            let permits = Arc::new(Semaphore::new(CALLS_PER_ACCOUNT));
-            all.insert(account.to_owned(), Arc::downgrade(&permits));
-            permits
-        })
     }
 
     /// A lookup cannot be cancelled. So it keeps the permit past a timeout, and gets a new thread instead of one of the runtime's pool.

@@ -1,7 +1,9 @@
 //! Calls and the key cache against HTTPS listeners on loopback. The resolver is the test's, so no name is looked up.
 
+use std::collections::HashMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio::sync::watch;

@@ -1,14 +1,13 @@
 //! A host's clients of destinations. All logs that send to one destination share its client and its limit, and share nothing with another.
 
-use std::collections::HashMap;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 
-use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use wheelhouse_access::audit::Entry;
 use wheelhouse_archive::{TenantBucket, TenantBucketError};
 use wheelhouse_kinds::fleet::destinations::{Destination, Secrets};
+use wheelhouse_runtime::WeakTable;
 use wheelhouse_runtime::egress::Egress;
 
 use crate::event::{Event, Source};
@@ -36,28 +35,24 @@ pub struct Outlets {
     /// The S3 endpoints that the operator allows.
     s3_endpoints: Vec<String>,
     runtime: Handle,
-    open: Mutex<HashMap<String, Weak<Outlet>>>,
+    open: WeakTable<String, Outlet>,
 }
 
 impl Outlets {
     /// Requests to S3 run on `runtime`.
     pub fn new(egress: Egress, s3_endpoints: Vec<String>, runtime: Handle) -> Self {
-        Self { egress, s3_endpoints, runtime, open: Mutex::default() }
+        Self { egress, s3_endpoints, runtime, open: WeakTable::default() }
     }
 
     /// The outlet of one generation of a destination of the account with this namespace.
     pub fn get(&self, namespace: &str, destination: &Destination, secrets: &Secrets) -> Result<Arc<Outlet>, Invalid> {
         let key = format!("{namespace}/{}/{}", destination.id, destination.generation);
-        if let Some(outlet) = self.open.lock().get(&key).and_then(Weak::upgrade) {
+        if let Some(outlet) = self.open.get(&key) {
             return Ok(outlet);
         }
         // Without the lock, because it may read the system's certificates.
-        let new = Arc::new(Outlet::new(self.sink(key.clone(), destination, secrets)?));
-        let mut open = self.open.lock();
-        open.retain(|_, outlet| outlet.strong_count() > 0);
-        let outlet = open.get(&key).and_then(Weak::upgrade).unwrap_or(new);
-        open.insert(key, Arc::downgrade(&outlet));
-        Ok(outlet)
+        let new = Outlet::new(self.sink(key.clone(), destination, secrets)?);
+        Ok(self.open.share(&key, new))
     }
 
     /// Sends one event that is in no log. It must have annotations.

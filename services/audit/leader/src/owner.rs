@@ -8,7 +8,7 @@ use wheelhouse_kinds::fleet::GROUP;
 use wheelhouse_mvcc::{KeyRange, KeyValue, Snapshot};
 
 /// Which of a replica's logs is meant.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Owner {
     Cluster,
     /// The log is named by the Tenant's uid, so a new account with the same id cannot read the old one's.

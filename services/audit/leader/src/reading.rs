@@ -1,15 +1,14 @@
 //! Answers a read of a log, on any replica and from the bucket alone.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep_until, timeout};
 use wheelhouse_archive::ArchiveError;
 use wheelhouse_audit_log::{Limit, Log, Stored};
 use wheelhouse_meta::Status;
+use wheelhouse_runtime::WeakTable;
 
 use crate::Owner;
 use crate::query::{Direction, Read};
@@ -31,7 +30,7 @@ const FOLLOW_PAUSE: Duration = Duration::from_millis(500);
 
 /// The limits of the logs that are being read. Each log has its own, so that one account cannot keep another from reading.
 #[derive(Default)]
-pub(super) struct Gates(Mutex<BTreeMap<Owner, Weak<Gate>>>);
+pub(super) struct Gates(WeakTable<Owner, Gate>);
 
 pub(super) struct Gate {
     /// A follower does not hold one while it waits.
@@ -41,13 +40,7 @@ pub(super) struct Gate {
 
 impl Gates {
     pub fn of(&self, owner: &Owner) -> Arc<Gate> {
-        let mut gates = self.0.lock();
-        gates.retain(|_, gate| gate.strong_count() > 0);
-        gates.get(owner).and_then(Weak::upgrade).unwrap_or_else(|| {
-            let gate = Arc::new(Gate { pages: Semaphore::new(PAGES_AT_ONCE), followers: Semaphore::new(MAX_FOLLOWERS) });
-            gates.insert(owner.clone(), Arc::downgrade(&gate));
-            gate
-        })
+        self.0.share(owner, Gate { pages: Semaphore::new(PAGES_AT_ONCE), followers: Semaphore::new(MAX_FOLLOWERS) })
     }
 }
 

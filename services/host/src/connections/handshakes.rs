@@ -2,12 +2,12 @@
 //!
 //! Handshakes over a limit queue instead of failing: many nodes behind one NAT address reconnect at the same time.
 
-use std::collections::HashMap;
 use std::net::IpAddr;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
+use wheelhouse_runtime::WeakTable;
 
 /// One address may take this fraction of the slots.
 const ADDRESS_DIVISOR: usize = 4;
@@ -17,27 +17,17 @@ pub struct Handshakes(Mutex<Queues>);
 struct Queues {
     limit: usize,
     all: Arc<Semaphore>,
-    by_address: HashMap<IpAddr, Weak<Semaphore>>,
+    by_address: WeakTable<IpAddr, Semaphore>,
     begun: u64,
 }
 
 impl Queues {
     fn new(limit: usize) -> Self {
-        Self { limit, all: Arc::new(Semaphore::new(limit)), by_address: HashMap::new(), begun: 0 }
+        Self { limit, all: Arc::new(Semaphore::new(limit)), by_address: WeakTable::default(), begun: 0 }
     }
 
-    fn of_address(&mut self, client: IpAddr) -> Arc<Semaphore> {
-        if let Some(slots) = self.by_address.get(&client).and_then(Weak::upgrade) {
-            return slots;
-        }
-        if self.by_address.len() == self.by_address.capacity() {
-            self.by_address.retain(|_, slots| slots.strong_count() > 0);
-            // Room for as many again keeps sweeps rare.
-            self.by_address.reserve(self.by_address.len());
-        }
-        let slots = Arc::new(Semaphore::new(self.limit.div_ceil(ADDRESS_DIVISOR)));
-        self.by_address.insert(client, Arc::downgrade(&slots));
-        slots
+    fn of_address(&self, client: IpAddr) -> Arc<Semaphore> {
+        self.by_address.share(&client, Semaphore::new(self.limit.div_ceil(ADDRESS_DIVISOR)))
     }
 }
 
