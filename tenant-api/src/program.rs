@@ -55,11 +55,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
             _ => None,
         });
     }
-    let following = Arc::clone(&app.live).run(app.system.clone());
-    let mut stopped = background.stop_signal();
-    background.spawn("live", async move {
-        stopped.or(following).await;
-    });
+    background.spawn_until_stopped("live", Arc::clone(&app.live).run(app.system.clone()));
     let live = Arc::clone(&app.live);
     let stop = async move {
         stop_requested.await;

@@ -70,6 +70,14 @@ impl Tasks {
         self.spawn_charged_to(self.budget().filter(|_| self.1.is_none()), name, work);
     }
 
+    /// Starts a task that is dropped when the group stops.
+    pub fn spawn_until_stopped(&self, name: &str, work: impl Future<Output = ()> + Send + 'static) {
+        let mut stop = self.stop_signal();
+        self.spawn(name, async move {
+            stop.or(work).await;
+        });
+    }
+
     /// Like [`Tasks::spawn`], with another budget than the group's.
     pub fn spawn_charged_to(&self, budget: Option<CpuBudget>, name: &str, work: impl Future<Output = ()> + Send + 'static) {
         self.spawn_boxed(budget, name, Box::pin(work));

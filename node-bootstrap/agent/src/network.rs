@@ -227,7 +227,7 @@ impl Parts<'_> {
         if self.file.network.pod_cidr.is_some() {
             return ranges;
         }
-        let (layout, file, tasks, mut stop) = (self.layout.clone(), self.file.clone(), self.tasks.clone(), self.tasks.stop_signal());
+        let (layout, file, tasks) = (self.layout.clone(), self.file.clone(), self.tasks.clone());
         let changed = move |network: &ClusterNetwork| {
             sender.send_replace(pod_ranges::parse(&network.pods));
             if file.stock {
@@ -235,9 +235,7 @@ impl Parts<'_> {
             }
         };
         let following = pod_ranges::follow(self.client.clone(), self.layout.clone(), self.network.clone(), changed);
-        self.tasks.spawn("pod ranges", async move {
-            stop.or(following).await;
-        });
+        self.tasks.spawn_until_stopped("pod ranges", following);
         ranges
     }
 

@@ -149,11 +149,8 @@ pub fn start_with_trash(
     let manager = Manager { executor, shared: Arc::clone(&shared), api, files, commands: received, pressure: Arc::clone(&pressure), minor };
 
     let stop = || tasks.stop_signal();
-    let mut stopped = stop();
-    tasks.spawn("events", async move {
-        // Events that still wait are lost with the agent, as they inform and nothing depends on them.
-        let _ = stopped.or(recording).await;
-    });
+    // Events that still wait are lost with the agent, as they inform and nothing depends on them.
+    tasks.spawn_until_stopped("events", recording);
     tasks.spawn("heartbeat", heartbeat.run(stop(), Arc::clone(&registered)));
     tasks.spawn("pods", manager.run(stop()));
     let labelled = Arc::clone(&shared);
@@ -202,10 +199,7 @@ fn watch_all<T: serde::de::DeserializeOwned + Send + Sync + 'static>(
     changed: impl FnMut(&Objects<T>) + Send + 'static,
 ) {
     let (resource, narrow) = (Resource { group: "", version: "v1", plural }, ListOptions { field_selector, ..ListOptions::default() });
-    let (client, mut stop) = (client.clone(), tasks.stop_signal());
-    tasks.spawn(&format!("watch {plural}"), async move {
-        stop.or(keep(client, resource, narrow, RETRY, changed)).await;
-    });
+    tasks.spawn_until_stopped(&format!("watch {plural}"), keep(client.clone(), resource, narrow, RETRY, changed));
 }
 
 /// Keeps the API's copies of static pods as the files are.

@@ -111,7 +111,7 @@ pub async fn run_with_ranges(
     let (announced, addresses) = watch::channel(BTreeSet::new());
     tasks.spawn("announce", announce::run(addresses, tasks.stop_signal()));
     let (removed_endpoints, to_clean) = mpsc::channel(half_open::QUEUE);
-    tasks.spawn("half-open connections", half_open::run(to_clean, tasks.stop_signal()));
+    tasks.spawn_until_stopped("half-open connections", half_open::run(to_clean));
     let mut proxy = Proxy {
         status,
         removed_endpoints,
@@ -142,9 +142,9 @@ fn families(kernel: &KernelSupport, cluster_cidrs: &[String]) -> Vec<Family> {
 fn watch_all(tasks: &Tasks, client: &Client, node_name: &str, mut pod_ranges: watch::Receiver<Vec<Cidr>>) -> mpsc::Receiver<Event> {
     let (sender, receiver) = mpsc::channel(CHANGES);
     let this_node = ListOptions { field_selector: format!("metadata.name={node_name}"), ..ListOptions::default() };
-    spawn(tasks, client, SERVICES, ListOptions::default(), sender.clone(), Event::Service);
-    spawn(tasks, client, SLICES, ListOptions::default(), sender.clone(), Event::Slice);
-    spawn(tasks, client, NODES, this_node, sender.clone(), Event::Node);
+    tasks.spawn_until_stopped(SERVICES.plural, forward(client.clone(), SERVICES, ListOptions::default(), sender.clone(), Event::Service));
+    tasks.spawn_until_stopped(SLICES.plural, forward(client.clone(), SLICES, ListOptions::default(), sender.clone(), Event::Slice));
+    tasks.spawn_until_stopped(NODES.plural, forward(client.clone(), NODES, this_node, sender.clone(), Event::Node));
     let mut stop = tasks.stop_signal();
     tasks.spawn("pod ranges", async move {
         while let Some(Ok(())) = stop.or(pod_ranges.changed()).await {
@@ -153,21 +153,6 @@ fn watch_all(tasks: &Tasks, client: &Client, node_name: &str, mut pod_ranges: wa
         }
     });
     receiver
-}
-
-/// Follows one resource among the tasks.
-fn spawn<T: serde::de::DeserializeOwned + Send + 'static>(
-    tasks: &Tasks,
-    client: &Client,
-    resource: Resource,
-    narrow: ListOptions,
-    events: mpsc::Sender<Event>,
-    wrap: fn(Change<T>) -> Event,
-) {
-    let (client, mut stop) = (client.clone(), tasks.stop_signal());
-    tasks.spawn(resource.plural, async move {
-        stop.or(forward(client, resource, narrow, events, wrap)).await;
-    });
 }
 
 /// Which lists have arrived: rules made from half of the world would drop services that exist.

@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use tokio::sync::mpsc;
 use wheelhouse_net::Family;
-use wheelhouse_runtime::Stop;
 
 use crate::conntrack::{self, ConntrackError};
 
@@ -20,19 +19,16 @@ const DELAY: Duration = Duration::from_secs(1);
 pub const QUEUE: usize = 256;
 
 /// Cleans up after each set of removed endpoints, away from the path that updates rules.
-pub async fn run(mut removed: mpsc::Receiver<BTreeSet<IpAddr>>, mut stop: Stop) {
-    let cleaning = async {
-        while let Some(mut endpoints) = removed.recv().await {
-            while let Ok(more) = removed.try_recv() {
-                endpoints.extend(more);
-            }
-            tokio::time::sleep(DELAY).await;
-            if let Err(error) = delete(&endpoints).await {
-                tracing::warn!(%error, "failed to delete the conntrack entries of unanswered connections");
-            }
+pub async fn run(mut removed: mpsc::Receiver<BTreeSet<IpAddr>>) {
+    while let Some(mut endpoints) = removed.recv().await {
+        while let Ok(more) = removed.try_recv() {
+            endpoints.extend(more);
         }
-    };
-    stop.or(cleaning).await;
+        tokio::time::sleep(DELAY).await;
+        if let Err(error) = delete(&endpoints).await {
+            tracing::warn!(%error, "failed to delete the conntrack entries of unanswered connections");
+        }
+    }
 }
 
 async fn delete(endpoints: &BTreeSet<IpAddr>) -> Result<(), ConntrackError> {

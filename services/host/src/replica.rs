@@ -272,11 +272,10 @@ impl Replica {
         metrics::attach(host, &replica);
         if serves {
             host.serving.insert(id.cluster.clone(), served);
-            let (ready, mut stop) = (standby::keep_ready(Arc::clone(host), Arc::clone(&replica)), tasks.stop_signal());
-            tasks.spawn("standby", async move { stop.or(ready).await.unwrap_or_default() });
+            tasks.spawn_until_stopped("standby", standby::keep_ready(Arc::clone(host), Arc::clone(&replica)));
             tasks.spawn("usage", usage::run(Arc::clone(&replica), tasks.stop_signal()));
-            let (store, mut stop) = (replica.store.clone(), tasks.stop_signal());
-            tasks.spawn("watch-relay", async move { stop.or(store.relay_wakeups()).await.unwrap_or_default() });
+            let store = replica.store.clone();
+            tasks.spawn_until_stopped("watch-relay", async move { store.relay_wakeups().await });
         }
         // It ends by itself when the server is gone, with everything written.
         host.background.spawn("audit-log", audit_file.run());
@@ -285,8 +284,8 @@ impl Replica {
         let unmetered = tasks.on(&tokio::runtime::Handle::current());
         unmetered.spawn("watch-over", watch_over(Arc::clone(host), Arc::clone(&replica), state, tasks.stop_signal()));
         unmetered.spawn("limits", limits::follow_nodes(Arc::clone(host), Arc::clone(&replica), tasks.stop_signal()));
-        let (timeline, store, mut stop) = (replica.backup.timeline().clone(), replica.store.clone(), tasks.stop_signal());
-        unmetered.spawn("timeline", async move { stop.or(timeline.follow(&store)).await.unwrap_or_default() });
+        let (timeline, store) = (replica.backup.timeline().clone(), replica.store.clone());
+        unmetered.spawn_until_stopped("timeline", async move { timeline.follow(&store).await });
         Ok(replica)
     }
 

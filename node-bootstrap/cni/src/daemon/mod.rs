@@ -132,33 +132,14 @@ pub async fn run_with_ranges(support: KernelSupport, client: Client, config: Con
         };
         stopped.or(async { tokio::join!(following_peers, following_ranges) }).await;
     });
-    let serving = gate::serve(config.data_directory.clone(), sender.clone(), Event::Starting);
-    let mut stopped = tasks.stop_signal();
-    tasks.spawn("starting pods", async move {
-        stopped.or(serving).await;
-    });
+    tasks.spawn_until_stopped("starting pods", gate::serve(config.data_directory.clone(), sender.clone(), Event::Starting));
     let on_this_node = ListOptions { field_selector: format!("spec.nodeName={}", config.node_name), ..ListOptions::default() };
-    spawn(&tasks, &client, NODES, ListOptions::default(), sender.clone(), Event::Node);
-    spawn(&tasks, &client, PODS, on_this_node, sender.clone(), Event::Pod);
-    spawn(&tasks, &client, NAMESPACES, ListOptions::default(), sender.clone(), Event::Namespace);
-    spawn(&tasks, &client, POLICIES, ListOptions::default(), sender, Event::Policy);
+    tasks.spawn_until_stopped(NODES.plural, forward(client.clone(), NODES, ListOptions::default(), sender.clone(), Event::Node));
+    tasks.spawn_until_stopped(PODS.plural, forward(client.clone(), PODS, on_this_node, sender.clone(), Event::Pod));
+    tasks.spawn_until_stopped(NAMESPACES.plural, forward(client.clone(), NAMESPACES, ListOptions::default(), sender.clone(), Event::Namespace));
+    tasks.spawn_until_stopped(POLICIES.plural, forward(client.clone(), POLICIES, ListOptions::default(), sender, Event::Policy));
     stop.or(Network::new(config, support, peers).drive(&mut events)).await;
     tasks.stop(STOP_GRACE).await;
-}
-
-/// Follows one resource among the tasks.
-fn spawn<T: serde::de::DeserializeOwned + Send + 'static>(
-    tasks: &Tasks,
-    client: &Client,
-    resource: Resource,
-    narrow: ListOptions,
-    events: mpsc::Sender<Event>,
-    wrap: fn(Change<T>) -> Event,
-) {
-    let (client, mut stop) = (client.clone(), tasks.stop_signal());
-    tasks.spawn(resource.plural, async move {
-        stop.or(forward(client, resource, narrow, events, wrap)).await;
-    });
 }
 
 /// Objects by namespace and name.

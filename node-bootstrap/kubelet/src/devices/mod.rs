@@ -26,7 +26,6 @@ use std::time::Duration;
 use async_trait::async_trait;
 use k8s_openapi::api::core::v1::{Container, NodeStatus, Pod, PodStatus};
 use wheelhouse_base::Backoff;
-use wheelhouse_runtime::Tasks;
 
 use self::api::pod_resources::pod_resources_lister_server::PodResourcesListerServer;
 use self::claims::Claims;
@@ -49,7 +48,7 @@ pub fn start(context: &Context) -> Vec<Arc<dyn ResourceManager>> {
     };
     let devices = Arc::new(devices);
     serve::serve(&context.tasks, &context.config.root.join("pod-resources"), PodResourcesListerServer::new(Arc::clone(&devices)));
-    spawn(&context.tasks, "release vanished pods", Arc::clone(&devices).sweep(devices.holders()));
+    context.tasks.spawn_until_stopped("release vanished pods", Arc::clone(&devices).sweep(devices.holders()));
     vec![devices]
 }
 
@@ -162,12 +161,4 @@ impl Devices {
 async fn is_running(context: &Context, uid: &str) -> Result<bool, String> {
     let pod = context.runtime.pod(uid).await.map_err(|error| format!("failed to get the pod's runtime status: {error}"))?;
     Ok(pod.ready_sandbox().is_some() || pod.containers.iter().any(|container| container.is_running()))
-}
-
-/// Spawns a task that is dropped when the kubelet stops.
-pub(crate) fn spawn(tasks: &Tasks, name: &str, work: impl Future<Output = ()> + Send + 'static) {
-    let mut stop = tasks.stop_signal();
-    tasks.spawn(name, async move {
-        stop.or(work).await;
-    });
 }

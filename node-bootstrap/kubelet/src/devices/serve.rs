@@ -52,7 +52,7 @@ where
             }
         }
     };
-    super::spawn(tasks, "serve kubelet.sock", accept);
+    tasks.spawn_until_stopped("serve kubelet.sock", accept);
 }
 
 /// Removes all sockets of the directory first. That is how device plugins learn that the kubelet restarted and that they must register again.

@@ -87,7 +87,7 @@ impl Pinning {
         let placements = Checkpoint::<BTreeMap<String, Placement>>::open(&context.config.root, "pinning");
         placements.lock().retain(|_, placement| capacity.allows(placement));
         let pinning = Arc::new(Self { context: context.clone(), capacity, placements, applied: Default::default(), pool_changed: Notify::new() });
-        crate::devices::spawn(&context.tasks, "cpusets", Arc::clone(&pinning).run());
+        context.tasks.spawn_until_stopped("cpusets", Arc::clone(&pinning).run());
         Some(pinning)
     }
 

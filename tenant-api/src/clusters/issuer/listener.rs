@@ -45,10 +45,7 @@ pub(crate) fn start(app: &App, config: &Config, handover: &Handover, tasks: &Tas
         .route("/{account}/{cluster}/.well-known/openid-configuration", get(discovery))
         .route(&format!("/{{account}}/{{cluster}}{KEYS_PATH}"), get(key_set))
         .with_state(app.clone());
-    let mut stop = tasks.stop_signal();
-    tasks.spawn("issuer", async move {
-        stop.or(serve(listener, &Handover::default(), &[], tls, router, std::future::pending())).await;
-    });
+    tasks.spawn_until_stopped("issuer", async move { serve(listener, &Handover::default(), &[], tls, router, std::future::pending()).await });
     tracing::info!(address = %flags.issuer_listen, url, "serving the public issuer");
     Ok(Some(certificate))
 }

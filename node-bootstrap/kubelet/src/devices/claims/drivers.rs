@@ -23,7 +23,6 @@ use wheelhouse_runtime::shutdown::{StopHandle, stop_pair};
 use super::health::Health;
 use crate::devices::api::dra::{v1, v1beta1};
 use crate::devices::checkpoint::Checkpoint;
-use crate::devices::spawn;
 use crate::managers::Context;
 use crate::plugins::{Plugin, PluginHandler};
 use crate::socket::{self, within};
@@ -129,7 +128,7 @@ impl Drivers {
             let (handle, mut cancelled) = stop_pair();
             driver.wipe = Some(handle);
             let name = name.to_owned();
-            spawn(&self.context.tasks, "delete ResourceSlices", async move {
+            self.context.tasks.spawn_until_stopped("delete ResourceSlices", async move {
                 cancelled.or(this.wipe(&name)).await;
             });
         }
@@ -204,7 +203,7 @@ impl PluginHandler for Drivers {
             *endpoint = Some(Endpoint { path: plugin.endpoint.clone(), service, connected: true, _monitor: monitor })
         });
         let plugin = plugin.clone();
-        spawn(&self.context.tasks, "monitor DRA driver", async move {
+        self.context.tasks.spawn_until_stopped("monitor DRA driver", async move {
             removed.or(async { tokio::join!(this.monitor(&plugin), this.health.watch(&this.context, &plugin)) }).await;
         });
         Ok(())

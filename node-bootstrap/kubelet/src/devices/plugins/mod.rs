@@ -69,7 +69,7 @@ impl DevicePlugins {
         // Pods wait for the new plugin's first list.
         let changes = self.inventory.lock().register(resource, connection.needs_pre_start());
         let plugins = Arc::clone(self);
-        super::spawn(&self.context.tasks, "watch devices", async move {
+        self.context.tasks.spawn_until_stopped("watch devices", async move {
             plugins.publish(&connection.resource, changes).await;
             if let Some(Err(status)) = replaced.or(plugins.watch(&connection)).await {
                 tracing::warn!(resource = connection.resource, error = status.message(), "failed to watch a device plugin");
