@@ -18,8 +18,8 @@ use wheelhouse_client::{Client, ClientError, ListOptions, PatchKind};
 use wheelhouse_kinds::core::persistentvolume::node_disk::{self, DIRECTORY_ANNOTATION, ENABLED_LABEL, Step};
 use wheelhouse_kinds::core::persistentvolume::trash::{self, ERASE_PREFIX, LIST_ANNOTATION};
 use wheelhouse_kubelet::volumes::trash::Trash;
-use wheelhouse_runtime::Stop;
 use wheelhouse_runtime::removal::{self, Loss};
+use wheelhouse_runtime::{Stop, ignore_not_found};
 
 use crate::volume_owners::Owners;
 
@@ -172,10 +172,7 @@ fn execute(root: &Path, trash: &Trash, volume: &str, step: Step) -> io::Result<S
             moved => moved,
         },
     };
-    match removal {
-        Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
-        _ => Ok(Step::Deleted),
-    }
+    ignore_not_found(removal).map(|()| Step::Deleted)
 }
 
 /// Any user of a pod can write to its volume, and the parent directory keeps out the machine's other users.

@@ -8,6 +8,8 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
+use wheelhouse_runtime::ignore_not_found;
+
 /// A JSON list of names. It exists only in a directory that had foreign entries at the join.
 const RECORD: &str = ".wheelhouse-foreign.json";
 
@@ -76,10 +78,7 @@ pub fn names(directory: &Path) -> io::Result<BTreeSet<String>> {
 }
 
 pub fn remove_if_present(file: &Path) -> io::Result<()> {
-    match fs::remove_file(file) {
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
-        result => result,
-    }
+    ignore_not_found(fs::remove_file(file))
 }
 
 #[cfg(test)]

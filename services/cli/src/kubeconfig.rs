@@ -1,12 +1,12 @@
 //! Merges a cluster's credentials into the user's kubeconfig. Other entries are kept; comments are lost, as with `kubectl config`.
 
 use std::fs::{DirBuilder, File};
-use std::io::ErrorKind;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 use wheelhouse_client::text_file;
+use wheelhouse_runtime::ignore_not_found;
 
 use crate::error::CliError;
 use crate::files;
@@ -30,10 +30,7 @@ pub fn save(path: &Path, name: &str, issued: &str) -> Result<(), CliError> {
     let in_home = path.strip_prefix("~").ok().and_then(|rest| Some(std::env::home_dir()?.join(rest)));
     let path = in_home.as_deref().unwrap_or(path);
     let _lock = lock_directory(path).map_err(|error| CliError::file(path, error))?;
-    let existing = match text_file::read(path) {
-        Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
-        read => read.map_err(|error| CliError::file(path, error))?,
-    };
+    let existing = ignore_not_found(text_file::read(path)).map_err(|error| CliError::file(path, error))?;
     let invalid = |reason| CliError::Failed(format!("{} is not a valid kubeconfig and was not changed: {reason}", path.display()));
     let mut config = parse(&existing).map_err(invalid)?;
     entry(&mut config, "clusters", name)["cluster"] = issued["clusters"][0]["cluster"].clone();

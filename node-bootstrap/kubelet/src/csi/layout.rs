@@ -15,6 +15,8 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
+use wheelhouse_runtime::ignore_not_found;
+
 pub(super) const RECORD: &str = "vol_data.json";
 /// A record that is being written.
 pub(super) const NEW_RECORD: &str = "vol_data.json.new";
@@ -62,12 +64,7 @@ pub(super) fn create(folder: &Path) -> io::Result<()> {
 /// Removes a file, a link or an empty directory, if it exists. The kernel refuses a mount point.
 pub fn remove(path: &Path) -> io::Result<()> {
     let removed = fs::remove_dir(path).or_else(|error| if error.kind() == ErrorKind::NotADirectory { fs::remove_file(path) } else { Err(error) });
-    match removed {
-        Err(error) if error.kind() != ErrorKind::NotFound => {
-            Err(io::Error::new(error.kind(), format!("failed to remove {}: {error}", path.display())))
-        }
-        _ => Ok(()),
-    }
+    ignore_not_found(removed).map_err(|error| io::Error::new(error.kind(), format!("failed to remove {}: {error}", path.display())))
 }
 
 #[cfg(test)]

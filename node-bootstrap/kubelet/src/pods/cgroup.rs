@@ -5,6 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use k8s_openapi::api::core::v1::Pod;
+use wheelhouse_runtime::ignore_not_found;
 
 use super::slices;
 use crate::node::admit;
@@ -247,10 +248,7 @@ fn remove_tree(folder: &Path) -> io::Result<()> {
             remove_tree(&entry.path())?;
         }
     }
-    match fs::remove_dir(folder) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-        _ => Ok(()),
-    }
+    ignore_not_found(fs::remove_dir(folder))
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use parking_lot::Mutex;
 use serde_json::{Value, json};
+use wheelhouse_runtime::ignore_not_found;
 
 use crate::spec::user_namespace::{IDS_PER_POD, IdRange};
 
@@ -52,10 +53,7 @@ impl IdRanges {
     }
 
     pub(super) fn release(&self, uid: &str) -> io::Result<()> {
-        match fs::remove_file(self.pods.join(uid).join(FILE)) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-            _ => Ok(()),
-        }
+        ignore_not_found(fs::remove_file(self.pods.join(uid).join(FILE)))
     }
 }
 

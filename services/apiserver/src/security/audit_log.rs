@@ -9,7 +9,7 @@
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -17,6 +17,7 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use wheelhouse_access::audit::Event;
 use wheelhouse_runtime::boxed::BoxFuture;
+use wheelhouse_runtime::ignore_not_found;
 
 /// Events that may wait for the disk: a few seconds of a busy cluster, about 4 MB.
 const QUEUE: usize = 4096;
@@ -151,22 +152,15 @@ impl RotatedFile {
 
     fn rotate(&self) -> io::Result<()> {
         for number in (1..KEPT_FILES).rev() {
-            rename_if_present(&self.numbered(number), &self.numbered(number + 1))?;
+            ignore_not_found(std::fs::rename(self.numbered(number), self.numbered(number + 1)))?;
         }
-        rename_if_present(&self.path, &self.numbered(1))
+        ignore_not_found(std::fs::rename(&self.path, self.numbered(1)))
     }
 
     fn numbered(&self, number: usize) -> PathBuf {
         let mut name = self.path.clone().into_os_string();
         name.push(format!(".{number}"));
         name.into()
-    }
-}
-
-fn rename_if_present(from: &Path, to: &Path) -> io::Result<()> {
-    match std::fs::rename(from, to) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-        _ => Ok(()),
     }
 }
 

@@ -3,13 +3,13 @@
 //! A copy that cannot be brought up to date is deleted, because it may list a removed member or destination.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use wheelhouse_kinds::fleet::Object;
+use wheelhouse_runtime::ignore_not_found;
 
 use crate::directory::{Directory, DirectoryError};
 
@@ -85,10 +85,7 @@ impl Copies {
 
     fn delete(&self, key: &str) -> Result<(), DirectoryError> {
         let path = self.directory.path(&self.file(key));
-        match std::fs::remove_file(&path) {
-            Err(source) if source.kind() != io::ErrorKind::NotFound => Err(DirectoryError::Write { path, source }),
-            _ => Ok(()),
-        }
+        ignore_not_found(std::fs::remove_file(&path)).map_err(|source| DirectoryError::Write { path, source })
     }
 
     fn file(&self, key: &str) -> String {

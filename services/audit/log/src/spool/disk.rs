@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use async_trait::async_trait;
 use bytes::Bytes;
 use tokio::sync::Semaphore;
+use wheelhouse_runtime::ignore_not_found;
 
 /// Syncs in flight on a host. The file system commits them together; a hanging disk must not take all of tokio's blocking threads.
 static SYNCS: Semaphore = Semaphore::const_new(32);
@@ -50,10 +51,7 @@ impl Folder {
 #[async_trait]
 impl Disk for Folder {
     async fn list(&self) -> io::Result<Vec<(String, u64)>> {
-        match self.run("", list).await {
-            Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
-            listed => listed,
-        }
+        ignore_not_found(self.run("", list).await)
     }
 
     async fn create(&self, name: &str) -> io::Result<()> {

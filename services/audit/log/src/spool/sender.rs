@@ -6,13 +6,12 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use tokio::time::{sleep, timeout};
 use wheelhouse_base::Backoff;
+use wheelhouse_runtime::ignore_not_found;
 
 use super::Shared;
 use super::state::{File, MAX_EVENT_BYTES, State};
-use super::writer::is_absent;
 use crate::Cause;
 use crate::block::Times;
 use crate::record::Record;
@@ -94,10 +93,7 @@ impl Shared {
 
     /// At least one record. If the first is unreadable, a loss stands for the rest of the file.
     async fn read(&self, file: File, offset: u64) -> std::io::Result<Vec<(u64, Record)>> {
-        let bytes = match self.disk.read(&file.name(), offset, BATCH_BYTES.min(file.length - offset)).await {
-            Err(error) if is_absent(&error) => Bytes::new(),
-            read => read?,
-        };
+        let bytes = ignore_not_found(self.disk.read(&file.name(), offset, BATCH_BYTES.min(file.length - offset)).await)?;
         let mut records = self.decode(file, offset, bytes);
         if records.is_empty() {
             let now = self.clock.now();

@@ -6,6 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::time::{Instant, sleep, timeout_at};
 use wheelhouse_archive::{Envelope, push_sized, read_sized};
+use wheelhouse_runtime::ignore_not_found;
 
 use super::Shared;
 use super::state::{File, Queued, Step, Taken, marker_name, parse_marker};
@@ -81,7 +82,7 @@ impl Shared {
                     (state.marker, state.wants_open) = (Some(time), false);
                 }),
                 Step::Close(time) => {
-                    let removed = self.disk.remove(&marker_name(time)).await.or_else(|error| if is_absent(&error) { Ok(()) } else { Err(error) });
+                    let removed = ignore_not_found(self.disk.remove(&marker_name(time)).await);
                     let mut state = self.state.lock();
                     state.is_closing = false;
                     if removed.is_err() {
@@ -137,7 +138,7 @@ impl Shared {
             Ok(()) => state.wrote(&taken, length, Instant::now(), self.clock.now()),
             Err(error) => {
                 // The retry overwrites a part that was written. In another file, that part would be stored twice.
-                state.is_appendable &= !is_absent(error);
+                state.is_appendable &= error.kind() != ErrorKind::NotFound;
                 state.failed_to_write(taken, Instant::now());
             }
         }
@@ -165,8 +166,4 @@ impl Shared {
     fn record_name(&self, file: File, offset: u64) -> String {
         format!("spool/{}/{}/{}", self.log, file.stream, file.position(offset))
     }
-}
-
-pub(super) fn is_absent(error: &io::Error) -> bool {
-    error.kind() == ErrorKind::NotFound
 }
