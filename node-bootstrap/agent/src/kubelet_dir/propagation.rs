@@ -30,10 +30,10 @@ pub async fn share(layout: &Layout) -> io::Result<()> {
         if !mounts::below(&directory)?.is_empty() {
             return Err(io::Error::other("pods have volumes mounted in it; reboot the machine"));
         }
-        run(Command::new("mount").arg("--bind").arg(&directory).arg(&directory)).await?;
+        mounts::run(Command::new("mount").arg("--bind").arg(&directory).arg(&directory)).await?;
         std::fs::write(layout.kubelet_bind_marker(), "")?;
     }
-    run(Command::new("mount").arg("--make-shared").arg(&directory)).await
+    mounts::run(Command::new("mount").arg("--make-shared").arg(&directory)).await
 }
 
 /// Removes the bind mount that [`share`] made. A disk that an administrator mounted there stays.
@@ -58,11 +58,6 @@ fn containing(table: &str, path: &Path) -> Option<Mount> {
         Some(Mount { point: point.into(), is_shared })
     };
     table.lines().filter_map(parse).filter(|mount| path.starts_with(&mount.point)).max_by_key(|mount| mount.point.as_os_str().len())
-}
-
-async fn run(command: &mut Command) -> io::Result<()> {
-    let output = command.output().await?;
-    if output.status.success() { Ok(()) } else { Err(io::Error::other(String::from_utf8_lossy(&output.stderr).trim().to_owned())) }
 }
 
 #[cfg(test)]

@@ -139,7 +139,8 @@ async fn unmount_nfs(point: &Path) -> io::Result<()> {
     }
 }
 
-pub(super) async fn run(command: &mut Command) -> io::Result<()> {
+/// Runs a program. The error is what it wrote to standard error.
+pub async fn run(command: &mut Command) -> io::Result<()> {
     let ran = command.output().await?;
     if ran.status.success() { Ok(()) } else { Err(io::Error::other(String::from_utf8_lossy(&ran.stderr).trim().to_owned())) }
 }
