@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::{Node, Taint, Toleration};
+pub use wheelhouse_kinds::core::node::reconcile::tolerates;
 use wheelhouse_meta::quantity::Quantity;
 
 use crate::plugins::node_declared_features;
@@ -56,24 +57,6 @@ impl NodeFacts {
     pub fn untolerated(&self, tolerations: &[Toleration]) -> Option<&Taint> {
         let mut taints = self.taints.iter().filter(|taint| matches!(taint.effect.as_str(), "NoSchedule" | "NoExecute"));
         taints.find(|taint| !tolerations.iter().any(|toleration| tolerates(toleration, taint)))
-    }
-}
-
-/// `v1.Toleration.ToleratesTaint`.
-pub fn tolerates(toleration: &Toleration, taint: &Taint) -> bool {
-    let text = |value: &Option<String>| value.as_deref().unwrap_or_default().to_owned();
-    let effect = toleration.effect.as_deref().unwrap_or_default();
-    if !effect.is_empty() && effect != taint.effect {
-        return false;
-    }
-    let key = toleration.key.as_deref().unwrap_or_default();
-    if !key.is_empty() && key != taint.key {
-        return false;
-    }
-    match toleration.operator.as_deref().unwrap_or_default() {
-        "" | "Equal" => text(&toleration.value) == text(&taint.value),
-        "Exists" => true,
-        _ => false,
     }
 }
 

@@ -15,6 +15,7 @@ pub use node_departure_controller::NodeDepartureController;
 pub use node_ipam_controller::{NodeIpamController, PodRangeError};
 pub use node_lifecycle_controller::NodeLifecycleController;
 pub use taint_eviction_controller::TaintEvictionController;
+pub use taints::tolerates;
 pub use ttl_controller::TtlController;
 
 use k8s_openapi::api::core::v1::{Node, NodeCondition};

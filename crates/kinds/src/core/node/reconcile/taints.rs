@@ -5,7 +5,7 @@ use wheelhouse_base::Timestamp;
 
 use super::status_of;
 use crate::time::api_time;
-use crate::validation::items;
+use crate::validation::{items, text};
 
 pub const NOT_READY: &str = "node.kubernetes.io/not-ready";
 pub const UNREACHABLE: &str = "node.kubernetes.io/unreachable";
@@ -61,17 +61,19 @@ pub fn corrected(node: &Node, no_schedule: &[&str], no_execute: Option<&str>, no
     (taints != all(node)).then_some(taints)
 }
 
+/// `v1.Toleration.ToleratesTaint`.
 pub fn tolerates(toleration: &Toleration, taint: &Taint) -> bool {
-    let given = |field: &Option<String>| field.clone().filter(|text| !text.is_empty());
-    if given(&toleration.effect).is_some_and(|effect| effect != taint.effect) {
+    let effect = text(&toleration.effect);
+    if !effect.is_empty() && effect != taint.effect {
         return false;
     }
-    if given(&toleration.key).is_some_and(|key| key != taint.key) {
+    let key = text(&toleration.key);
+    if !key.is_empty() && key != taint.key {
         return false;
     }
-    match toleration.operator.as_deref() {
-        None | Some("" | "Equal") => given(&toleration.value) == given(&taint.value),
-        Some("Exists") => true,
-        Some(_) => false,
+    match text(&toleration.operator) {
+        "" | "Equal" => text(&toleration.value) == text(&taint.value),
+        "Exists" => true,
+        _ => false,
     }
 }
