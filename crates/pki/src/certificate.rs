@@ -104,7 +104,7 @@ pub fn is_signed_by(certificate_der: &[u8], authority_der: &[u8]) -> bool {
     let (Ok((_, certificate)), Ok((_, authority))) = (X509Certificate::from_der(certificate_der), X509Certificate::from_der(authority_der)) else {
         return false;
     };
-    certificate.verify_signature(Some(authority.public_key())).is_ok()
+    crate::verify::is_signed_by(&certificate, &authority)
 }
 
 /// The last common name and every organisation, in order.

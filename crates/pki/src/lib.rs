@@ -32,6 +32,7 @@ mod rotation;
 mod seal;
 mod signature;
 mod stub_request;
+mod verify;
 
 pub use authority::{Authority, AuthorityError, KeyUses, Leaf, Usage};
 pub use bundle::{BundleError, ClusterBundle, SERVING_LIFE};

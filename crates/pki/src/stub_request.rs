@@ -1,9 +1,10 @@
 //! The PKCS#10 request in a PodCertificateRequest. Only its public key and its signature count.
 
-use aws_lc_rs::signature::{ECDSA_P521_SHA256_ASN1, ECDSA_P521_SHA384_ASN1, ECDSA_P521_SHA512_ASN1, UnparsedPublicKey, VerificationAlgorithm};
 use x509_parser::certification_request::X509CertificationRequest;
 use x509_parser::prelude::FromDer;
 use x509_parser::public_key::PublicKey;
+
+use crate::verify::verifies;
 
 const ED25519: &str = "1.3.101.112";
 const P224: &str = "1.3.132.0.33";
@@ -38,7 +39,7 @@ pub fn check_stub_request(request_der: &[u8]) -> Result<Vec<u8>, StubRequestErro
         },
         PublicKey::EC(_) => match key.algorithm.parameters.as_ref().and_then(|curve| curve.as_oid().ok()).map(|oid| oid.to_id_string()).as_deref() {
             Some(P256 | P384) => request.verify_signature().is_ok(),
-            Some(P521) => is_signed_with_p521(&request),
+            Some(P521) => verifies(key, &request.signature_algorithm, &request.signature_value, request.certification_request_info.raw),
             Some(P224) => return Err(StubRequestError::SmallCurve),
             _ => return Err(StubRequestError::Malformed),
         },
@@ -46,18 +47,6 @@ pub fn check_stub_request(request_der: &[u8]) -> Result<Vec<u8>, StubRequestErro
         _ => return Err(StubRequestError::KeyType),
     };
     if is_signed { Ok(key.raw.to_vec()) } else { Err(StubRequestError::Signature) }
-}
-
-/// `x509-parser` does not know this curve.
-fn is_signed_with_p521(request: &X509CertificationRequest<'_>) -> bool {
-    let algorithm: &'static dyn VerificationAlgorithm = match request.signature_algorithm.algorithm.to_id_string().as_str() {
-        "1.2.840.10045.4.3.2" => &ECDSA_P521_SHA256_ASN1,
-        "1.2.840.10045.4.3.3" => &ECDSA_P521_SHA384_ASN1,
-        "1.2.840.10045.4.3.4" => &ECDSA_P521_SHA512_ASN1,
-        _ => return false,
-    };
-    let info = &request.certification_request_info;
-    UnparsedPublicKey::new(algorithm, &info.subject_pki.subject_public_key.data).verify(info.raw, &request.signature_value.data).is_ok()
 }
 
 #[cfg(test)]

@@ -6,27 +6,18 @@
 mod name_constraints;
 mod policies;
 
-use aws_lc_rs::signature::{self, EcdsaVerificationAlgorithm, UnparsedPublicKey};
 use x509_parser::oid_registry::{self as oids, Oid};
 use x509_parser::prelude::{X509Certificate, X509Version};
 
 use crate::Usage;
 use crate::certificate_form::is_understood;
+use crate::verify::is_signed_by;
 
 /// Go's limit. It bounds the search among certificates that sign each other.
 const MAX_SIGNATURE_CHECKS: usize = 100;
 
 /// The two names of RSA signatures over SHA-1, which Go refuses.
 const SHA1_WITH_RSA: [Oid<'static>; 2] = [oids::OID_PKCS1_SHA1WITHRSA, oids::OID_SHA1_WITH_RSA];
-
-/// The curves and signatures that Go verifies and `x509-parser` does not.
-const MORE_ECDSA: [(Oid<'static>, Oid<'static>, &EcdsaVerificationAlgorithm); 5] = [
-    (oids::OID_EC_P256, oids::OID_SIG_ECDSA_WITH_SHA512, &signature::ECDSA_P256_SHA512_ASN1),
-    (oids::OID_NIST_EC_P384, oids::OID_SIG_ECDSA_WITH_SHA512, &signature::ECDSA_P384_SHA512_ASN1),
-    (oids::OID_NIST_EC_P521, oids::OID_SIG_ECDSA_WITH_SHA256, &signature::ECDSA_P521_SHA256_ASN1),
-    (oids::OID_NIST_EC_P521, oids::OID_SIG_ECDSA_WITH_SHA384, &signature::ECDSA_P521_SHA384_ASN1),
-    (oids::OID_NIST_EC_P521, oids::OID_SIG_ECDSA_WITH_SHA512, &signature::ECDSA_P521_SHA512_ASN1),
-];
 
 /// The certificates from which a chain may be built, in any order.
 pub struct Issuers<'a> {
@@ -55,7 +46,11 @@ impl<'a> Issuers<'a> {
                 && may_sign(parent)
                 && path_length(parent).is_none_or(|limit| below.len() <= limit);
             *checks += usize::from(is_candidate);
-            is_candidate && *checks <= MAX_SIGNATURE_CHECKS && is_signed_by(child, parent) && name_constraints::allow(parent, chain)
+            is_candidate
+                && *checks <= MAX_SIGNATURE_CHECKS
+                && !SHA1_WITH_RSA.contains(&child.signature_algorithm.algorithm)
+                && is_signed_by(child, parent)
+                && name_constraints::allow(parent, chain)
         };
         // An imported CA that was meant for servers alone signs the cluster's own client certificates
         // too. Go would refuse them, which here would lock everybody out.
@@ -102,16 +97,4 @@ fn is_same_entity(one: &X509Certificate<'_>, other: &X509Certificate<'_>) -> boo
         certificate.get_extension_unique(&oids::OID_X509_EXT_SUBJECT_ALT_NAME).ok().flatten().map(|extension| extension.value)
     }
     one.subject().as_raw() == other.subject().as_raw() && one.public_key().raw == other.public_key().raw && raw_names(one) == raw_names(other)
-}
-
-fn is_signed_by(child: &X509Certificate<'_>, issuer: &X509Certificate<'_>) -> bool {
-    let algorithm = &child.signature_algorithm.algorithm;
-    let key = issuer.public_key();
-    let curve = key.algorithm.parameters.as_ref().and_then(|parameters| parameters.as_oid().ok());
-    match MORE_ECDSA.iter().find(|(known_curve, known, _)| curve.as_ref() == Some(known_curve) && algorithm == known) {
-        Some((.., ecdsa)) => {
-            UnparsedPublicKey::new(*ecdsa, &key.subject_public_key.data).verify(child.tbs_certificate.as_ref(), &child.signature_value.data).is_ok()
-        }
-        None => !SHA1_WITH_RSA.contains(algorithm) && child.verify_signature(Some(key)).is_ok(),
-    }
 }
