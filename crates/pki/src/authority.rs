@@ -70,7 +70,7 @@ pub struct Authority {
 impl Authority {
     /// A new self-signed authority.
     pub fn create(common_name: &str, validity: Validity) -> Result<Self, AuthorityError> {
-        let key = PrivateKey::Ec(EcKey::generate()?);
+        let key = PrivateKey::generate("ECDSAP256")?;
         let name = encode::name(&Subject::new(common_name, &[])).map_err(cannot_sign)?;
         let public_key = key.public_key_der();
         let extensions = encode::authority_extensions(&public_key).map_err(cannot_sign)?;

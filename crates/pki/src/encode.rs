@@ -22,8 +22,6 @@ use x509_cert::{AlgorithmIdentifier, Version};
 use crate::certificate::key_identifier;
 use crate::{AltName, EcKey, KeyError, KeyUses, Subject, Usage, Validity};
 
-pub(crate) const ECDSA_SHA256: AlgorithmIdentifier = AlgorithmIdentifier { oid: rfc5912::ECDSA_WITH_SHA_256, parameters: None };
-
 /// A key that signs certificates or requests.
 pub(crate) trait Signer {
     fn algorithm(&self) -> AlgorithmIdentifier;
@@ -33,7 +31,7 @@ pub(crate) trait Signer {
 
 impl Signer for EcKey {
     fn algorithm(&self) -> AlgorithmIdentifier {
-        ECDSA_SHA256
+        AlgorithmIdentifier { oid: rfc5912::ECDSA_WITH_SHA_256, parameters: None }
     }
 
     fn signature(&self, message: &[u8]) -> std::result::Result<Vec<u8>, KeyError> {
