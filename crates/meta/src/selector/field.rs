@@ -121,6 +121,17 @@ impl fmt::Display for FieldSelector {
     }
 }
 
+impl FieldRequirement {
+    /// Every term of a selector in the order written, whereas [`FieldSelector::parse`] sorts them. `None` if the selector is invalid.
+    pub fn parse_all(text: &str) -> Option<Vec<Self>> {
+        let parse = |term: &str| {
+            let (field, operator, value) = split_term(term)?;
+            Some(Self { field: field.to_owned(), operator, value: unescape(value).ok()? })
+        };
+        split_terms(text).into_iter().filter(|term| !term.is_empty()).map(parse).collect()
+    }
+}
+
 /// Splits at commas that no backslash escapes.
 fn split_terms(text: &str) -> Vec<&str> {
     let mut terms = Vec::new();
