@@ -6,6 +6,7 @@ use std::fmt;
 
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp, civil};
+use wheelhouse_meta::time::{ApiTime, Layout};
 
 use crate::error::EvalError;
 use crate::value::Value;
@@ -51,25 +52,8 @@ impl DateTime {
     }
 
     pub(crate) fn parse(text: &str) -> Option<Self> {
-        let (date, rest) = text.split_once('T')?;
-        let (time, zone) = rest.split_at(rest.find(['Z', '+', '-'])?);
-        let (time, fraction) = time.split_once(['.', ',']).unwrap_or((time, "0"));
-        let [year, month, day] = fields(date, '-', [4, 2, 2])?;
-        let [hour, minute, second] = fields(time, ':', [2, 2, 2]).or_else(|| fields(time, ':', [1, 2, 2]))?;
-        if fraction.is_empty() || !fraction.bytes().all(|byte| byte.is_ascii_digit()) {
-            return None;
-        }
-        let nanos = format!("{fraction:0<9.9}").parse().ok()?;
-        let offset = match zone.split_at(1) {
-            ("Z", "") => 0,
-            ("Z", _) => return None,
-            (sign, digits) => {
-                let [hours, minutes] = fields(digits, ':', [2, 2]).filter(|[hours, minutes]| *hours <= 24 && *minutes <= 60)?;
-                i32::from(hours * 60 + minutes) * if sign == "-" { -60 } else { 60 }
-            }
-        };
-        let local = civil::DateTime::new(year, month as i8, day as i8, hour as i8, minute as i8, second as i8, 0).ok()?;
-        Some(Self { seconds: local.duration_since(EPOCH).as_secs() - i64::from(offset), nanos, offset })
+        let (time, offset) = ApiTime::parse_with_offset(text, Layout::Seconds).ok()?;
+        Some(Self { seconds: time.seconds, nanos: time.nanos as i32, offset: offset as i32 })
     }
 
     fn into_value<'a>(self) -> Value<'a> {
@@ -105,16 +89,6 @@ impl DateTime {
         let local = EPOCH.saturating_add(SignedDuration::new(seconds.rem_euclid(CYCLE_SECONDS), self.nanos));
         (i64::from(local.year()) + 400 * seconds.div_euclid(CYCLE_SECONDS), local)
     }
-}
-
-/// Reads numbers of fixed widths.
-fn fields<const N: usize>(text: &str, separator: char, widths: [usize; N]) -> Option<[i16; N]> {
-    let mut parts = text.splitn(N, separator);
-    let mut numbers = [0; N];
-    for (number, width) in numbers.iter_mut().zip(widths) {
-        *number = parts.next().filter(|part| part.len() == width && part.bytes().all(|byte| byte.is_ascii_digit()))?.parse().ok()?;
-    }
-    Some(numbers)
 }
 
 impl fmt::Display for DateTime {

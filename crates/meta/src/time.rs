@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 use wheelhouse_base::Timestamp;
-use wheelhouse_schema::{ApiTime, Layout};
+pub use wheelhouse_schema::{ApiTime, Layout};
 
 /// The first second of the year 0 and the last of the year 9999. RFC 3339 has four digits for the year.
 const MIN_SECONDS: i64 = -62_167_219_200;

@@ -35,6 +35,11 @@ impl Layout {
 impl ApiTime {
     /// Year 0 to 9999, as RFC 3339 allows; offsets are folded into UTC.
     pub fn parse(text: &str, layout: Layout) -> Result<ApiTime, TimeError> {
+        Self::parse_with_offset(text, layout).map(|(time, _)| time)
+    }
+
+    /// Like [`ApiTime::parse`], and also returns the offset that was written, in seconds east of UTC.
+    pub fn parse_with_offset(text: &str, layout: Layout) -> Result<(ApiTime, i64), TimeError> {
         Reader { whole: text, rest: text, layout }.timestamp()
     }
 
@@ -76,7 +81,7 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    fn timestamp(mut self) -> Result<ApiTime, TimeError> {
+    fn timestamp(mut self) -> Result<(ApiTime, i64), TimeError> {
         let year = self.number(4, "2006")?;
         self.literal("-")?;
         let month = self.ranged(2, "01", 1..=12, "month")?;
@@ -100,7 +105,7 @@ impl Reader<'_> {
         }
         let days = days_from_civil(year, month, day);
         let seconds = days * 86_400 + hour * 3600 + minute * 60 + second - offset;
-        Ok(ApiTime { seconds, nanos })
+        Ok((ApiTime { seconds, nanos }, offset))
     }
 
     fn bad(&self, element: &str) -> TimeError {
