@@ -72,39 +72,18 @@ fn network(text: &str) -> Result<Network, EvalError> {
         let (ip, bits) = text.split_once('/')?;
         let digits = bits.bytes().all(|b| b.is_ascii_digit()) && (bits == "0" || !bits.starts_with('0'));
         let network = Network { address: address(ip).ok()?, bits: bits.parse().ok().filter(|_| digits)? };
-        (network.bits <= width(network.address)).then_some(network)
+        validation::network_address(network.address, network.bits).map(|_| network)
     };
     parsed().ok_or_else(|| EvalError::other(format!("network address parse error during conversion from string: {text}")))
 }
 
-fn width(ip: IpAddr) -> u8 {
-    if ip.is_ipv4() { 32 } else { 128 }
-}
-
-/// The bits of an address, at the upper end.
-fn bits(ip: IpAddr) -> u128 {
-    match ip {
-        IpAddr::V4(v4) => u128::from(u32::from(v4)) << 96,
-        IpAddr::V6(v6) => u128::from(v6),
-    }
-}
-
 impl Network {
-    fn mask(self) -> u128 {
-        if self.bits == 0 { 0 } else { u128::MAX << (128 - u32::from(self.bits)) }
-    }
-
     fn contains(self, ip: IpAddr) -> bool {
-        ip.is_ipv4() == self.address.is_ipv4() && bits(ip) & self.mask() == bits(self.address) & self.mask()
+        validation::network_address(ip, self.bits) == Some(self.masked().address)
     }
 
     fn masked(self) -> Self {
-        let kept = bits(self.address) & self.mask();
-        let address = match self.address {
-            IpAddr::V4(_) => IpAddr::V4(u32::try_from(kept >> 96).unwrap_or_default().into()),
-            IpAddr::V6(_) => IpAddr::V6(kept.into()),
-        };
-        Self { address, bits: self.bits }
+        Self { address: validation::network_address(self.address, self.bits).unwrap_or(self.address), ..self }
     }
 }
 

@@ -15,7 +15,7 @@ pub use names::{
     is_dns1123_subdomain_error, label_value, mask_trailing_dash, max_length_error, path_segment_name, path_segment_prefix, percent, port_name,
     port_number, qualified_name, range_error, regex_error, relaxed_env_var_name, user_or_group_id, wildcard_dns1123_subdomain, without_regex,
 };
-pub use net::{cidr, cidr_strict, ip, ip_strict, is_ambiguous_address, is_noncanonical_address, parse_cidr, parse_ip};
+pub use net::{cidr, cidr_strict, ip, ip_strict, is_ambiguous_address, is_noncanonical_address, network_address, parse_cidr, parse_ip};
 pub use object_meta::{
     NameFormat, TOTAL_ANNOTATION_SIZE_MAX, annotations, finalizer_name, finalizers, immutable, managed_fields, no_new_finalizers, nonnegative,
     object_meta_create, object_meta_update, owner_references,

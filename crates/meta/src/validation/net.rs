@@ -5,6 +5,8 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
+use wheelhouse_base::cidr::IpNet;
+
 use crate::field::{ErrorList, FieldError, Path};
 use crate::gotext::quote;
 
@@ -38,18 +40,14 @@ pub fn parse_cidr(value: &str) -> Option<(IpAddr, u8)> {
         return None;
     }
     let length = parse_decimal(length)?;
-    let is_six = address.contains(':');
-    if length > if is_six { 128 } else { 32 } {
-        return None;
-    }
-    if is_six {
-        let bits = u128::from(address.parse::<Ipv6Addr>().ok()?);
-        let mask = if length == 0 { 0 } else { u128::MAX << (128 - u32::from(length)) };
-        return Some((IpAddr::V6(Ipv6Addr::from(bits & mask)), length));
-    }
-    let IpAddr::V4(v4) = parse_ip(address)? else { return None };
-    let mask = if length == 0 { 0 } else { u32::MAX << (32 - u32::from(length)) };
-    Some((IpAddr::V4(Ipv4Addr::from(u32::from(v4) & mask)), length))
+    // `parse_ip` would turn an IPv4-mapped address into IPv4.
+    let address = if address.contains(':') { IpAddr::V6(address.parse().ok()?) } else { parse_ip(address)? };
+    Some((network_address(address, length)?, length))
+}
+
+/// The address without its bits beyond the prefix length. `None` if the length is too large for its family.
+pub fn network_address(address: IpAddr, length: u8) -> Option<IpAddr> {
+    IpNet::new(address, length).ok().map(|network| network.network())
 }
 
 const BAD_IP: &str = "must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)";
