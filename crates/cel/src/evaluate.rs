@@ -11,13 +11,11 @@ use wheelhouse_meta::gotext::quote;
 use crate::budget::Usage;
 use crate::error::EvalError;
 use crate::syntax::{AND, Access, CONDITIONAL, Call, Element, Expr, Field, IN, INDEX, Node, OPTIONAL_INDEX, OR, Select};
-use crate::value::{Key, Value};
+use crate::value::{Key, Outcome, Value};
 use crate::{Budget, MAX_NESTING, Program, call_cost, conversions, functions};
 
 /// Values that the smallest allocation of a map has room for, counting its keys.
 const MAP_NODE: usize = 20;
-
-type Outcome<'a> = Result<Value<'a>, EvalError>;
 
 /// The names that an expression may use.
 #[derive(Default)]

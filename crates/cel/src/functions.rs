@@ -4,10 +4,8 @@ use crate::authorization::QUESTION_COST;
 use crate::check::Type;
 use crate::error::EvalError;
 use crate::syntax::{Call, IN};
-use crate::value::Value;
+use crate::value::{Outcome, Value};
 use crate::{Budget, conversions, formatting, libraries, list_functions, patterns, quantities, strings, times};
-
-type Outcome<'a> = Result<Value<'a>, EvalError>;
 
 /// Types that are named like variables.
 pub fn type_named<'a>(name: &str) -> Option<Value<'a>> {

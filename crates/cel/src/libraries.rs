@@ -8,9 +8,7 @@ use wheelhouse_meta::{strfmt, validation};
 use crate::error::EvalError;
 use crate::semver::Version;
 use crate::url::Url;
-use crate::value::Value;
-
-type Outcome<'a> = Result<Value<'a>, EvalError>;
+use crate::value::{Outcome, Value};
 
 /// A network: its address as written, and how many bits of it count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -158,11 +156,7 @@ const FORMATS: [&str; 13] = [
 /// What keeps a text from having a format.
 fn faults(format: &str, text: &str) -> Vec<String> {
     // A prefix may end with a dash, which what follows it ends well.
-    let prefix = || match text.strip_suffix('-') {
-        // Kubernetes replaces the character before the dash as well.
-        Some(rest) if !rest.is_empty() => format!("{}a", rest.get(..rest.len() - 1).unwrap_or(rest)),
-        _ => text.to_owned(),
-    };
+    let prefix = || validation::mask_trailing_dash(text);
     let unless = |good: bool, why: &str| if good { Vec::new() } else { vec![why.to_owned()] };
     match format {
         "dns1123Label" => validation::dns1123_label(text),

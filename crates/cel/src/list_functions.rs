@@ -3,10 +3,8 @@
 use std::cmp::Ordering;
 
 use crate::error::EvalError;
-use crate::value::Value;
+use crate::value::{Outcome, Value};
 use crate::{Budget, conversions};
-
-type Outcome<'a> = Result<Value<'a>, EvalError>;
 
 pub fn call<'a>(name: &str, list: &Value<'a>, args: &[Value<'a>], budget: &mut Budget) -> Outcome<'a> {
     let length = list.size().unwrap_or(0);

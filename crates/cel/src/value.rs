@@ -19,6 +19,8 @@ use crate::names;
 use crate::semver::Version;
 use crate::url::Url;
 
+pub(crate) type Outcome<'a> = Result<Value<'a>, EvalError>;
+
 #[derive(Clone, Debug)]
 pub enum Value<'a> {
     Null,
@@ -118,12 +120,7 @@ impl<'a> Value<'a> {
 
     /// The elements of a list.
     pub(crate) fn items(&self) -> Result<Vec<Value<'a>>, EvalError> {
-        match self {
-            Value::List(items) => Ok(items.to_vec()),
-            Value::JsonList(items) => Ok(items.iter().map(Value::json).collect()),
-            Value::Unordered(list) => Ok(list.items().to_vec()),
-            _ => Err(EvalError::NoOverload),
-        }
+        if self.is_list() { Ok(self.elements().collect()) } else { Err(EvalError::NoOverload) }
     }
 
     /// How many elements, entries, characters or bytes.
@@ -267,15 +264,6 @@ impl Key {
             Key::Int(int) => Value::Int(*int),
             Key::Uint(uint) => Value::Uint(*uint),
             Key::String(text) => Value::String(text.clone()),
-        }
-    }
-
-    pub(crate) fn print(&self) -> String {
-        match self {
-            Key::Bool(b) => b.to_string(),
-            Key::Int(int) => int.to_string(),
-            Key::Uint(uint) => uint.to_string(),
-            Key::String(text) => text.to_string(),
         }
     }
 }

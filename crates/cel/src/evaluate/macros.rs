@@ -7,7 +7,7 @@ use super::{Evaluation, MAP_NODE, Outcome, junction};
 use crate::error::EvalError;
 use crate::syntax::{Bind, BindKind, Loop, LoopKind};
 use crate::value::{Key, Value};
-use crate::{call_cost, list_functions};
+use crate::{call_cost, conversions, list_functions};
 
 impl<'p, 'a> Evaluation<'_, 'p, 'a> {
     pub(super) fn comprehension(&mut self, each: &'p Loop) -> Outcome<'a> {
@@ -77,7 +77,7 @@ impl<'p, 'a> Evaluation<'_, 'p, 'a> {
     fn insert(&mut self, map: &mut BTreeMap<Key, Value<'a>>, key: &Value<'a>, value: Value<'a>) -> Result<(), EvalError> {
         self.budget.allocate(key.byte_len())?;
         match map.insert(key.key()?, value.nested(self.budget)?) {
-            Some(_) => Err(EvalError::other(format!("insert failed: key {} already exists", key.key()?.print()))),
+            Some(_) => Err(EvalError::other(format!("insert failed: key {} already exists", conversions::to_string(key)?))),
             None => Ok(()),
         }
     }
