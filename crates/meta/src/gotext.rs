@@ -101,6 +101,19 @@ fn push_plain(out: &mut String, value: &Value) {
     }
 }
 
+/// The type of a decoded JSON value as `%T` prints it.
+pub(crate) fn go_type(value: &Value) -> &'static str {
+    match value {
+        Value::Null => "<nil>",
+        Value::Bool(_) => "bool",
+        Value::Number(n) if n.is_f64() => "float64",
+        Value::Number(_) => "int64",
+        Value::String(_) => "string",
+        Value::Array(_) => "[]interface {}",
+        Value::Object(_) => "map[string]interface {}",
+    }
+}
+
 /// A float as `%v` prints it (`strconv.FormatFloat(f, 'g', -1, 64)`): with an exponent from a million on.
 pub fn float(f: f64) -> String {
     if f.is_nan() {

@@ -7,7 +7,7 @@ use wheelhouse_schema::{List, Schema};
 
 use super::path::PathElement;
 use super::set::{Node, Set};
-use super::typed::{Shape, associative, child_schema, is_atomic_map, named_items, shape, shared_names};
+use super::typed::{Shape, associative, child_schema, is_atomic_map, member, named_items, shape, shared_names};
 use crate::trail::Trail;
 
 /// The difference between an old and a new object.
@@ -55,10 +55,6 @@ impl Trail<'_> {
     fn is_metadata(&self) -> bool {
         matches!(self, Self::Field(Trail::Root, "metadata"))
     }
-}
-
-fn member() -> Node {
-    Node { member: true, children: Set::new() }
 }
 
 fn walk(old: Option<&Value>, new: Option<&Value>, schema: &Schema, at: &Trail<'_>, out: &mut Comparison) {

@@ -11,7 +11,7 @@ use wheelhouse_schema::{List, ListKind, Presence, Scalar as ScalarType, Schema, 
 
 use super::path::{PathElement, Scalar};
 use super::set::{Node, Set};
-use crate::gotext::{plain, quote};
+use crate::gotext::{go_type, plain, quote};
 use crate::trail::Trail;
 
 /// Which of the three merge rules a value follows.
@@ -145,7 +145,7 @@ pub(super) fn field_set(value: &Value, schema: &Schema) -> Set {
     field_node(value, schema).children
 }
 
-fn member() -> Node {
+pub(super) fn member() -> Node {
     Node { member: true, children: Set::new() }
 }
 
@@ -266,18 +266,6 @@ fn check_scalar(value: &Value, schema: &Schema, path: &Trail<'_>, errors: &mut V
             report(errors, path, format_args!("expected any scalar, got &{{{}}}", plain(value)));
         }
         _ => {}
-    }
-}
-
-fn go_type(value: &Value) -> &'static str {
-    match value {
-        Value::Null => "<nil>",
-        Value::Bool(_) => "bool",
-        Value::Number(n) if n.is_f64() => "float64",
-        Value::Number(_) => "int64",
-        Value::String(_) => "string",
-        Value::Array(_) => "[]interface {}",
-        Value::Object(_) => "map[string]interface {}",
     }
 }
 

@@ -149,10 +149,7 @@ impl fmt::Display for BadValue {
             Self::Null => f.write_str("null"),
             Self::Text(text) => f.write_str(text),
             Self::Value(Value::String(text)) => f.write_str(&gotext::quote(text)),
-            Self::Value(Value::Number(n)) => match n.as_f64() {
-                Some(float) if n.is_f64() => f.write_str(&gotext::float(float)),
-                _ => write!(f, "{n}"),
-            },
+            Self::Value(number @ Value::Number(_)) => f.write_str(&gotext::plain(number)),
             Self::Value(value) => f.write_str(&gotext::json(value)),
         }
     }

@@ -18,7 +18,7 @@ pub fn merge_value(target: &mut Value, patch: Value) {
         (Value::Object(target), Value::Object(patch)) => merge_map(target, patch),
         (target @ Value::Object(_), patch) => *target = patch,
         (target, mut patch) => {
-            prune(&mut patch);
+            discard_nulls(&mut patch);
             *target = patch;
         }
     }
@@ -34,13 +34,13 @@ fn merge_map(target: &mut Map<String, Value>, patch: Map<String, Value>) {
     }
 }
 
-fn prune(value: &mut Value) {
+pub(super) fn discard_nulls(value: &mut Value) {
     match value {
         Value::Object(map) => {
             map.retain(|_, v| !v.is_null());
-            map.values_mut().for_each(prune);
+            map.values_mut().for_each(discard_nulls);
         }
-        Value::Array(items) => items.iter_mut().for_each(prune),
+        Value::Array(items) => items.iter_mut().for_each(discard_nulls),
         _ => {}
     }
 }

@@ -21,8 +21,9 @@ use wheelhouse_schema::{Scalar, Schema};
 
 use self::order::{Places, element_type, merge_scalars, order_elements, partition, same_type, set_element_order};
 use super::json::size;
+use super::merge::discard_nulls;
 use super::{PatchError, convert, parse_object};
-use crate::gotext::{plain, quote};
+use crate::gotext::{go_type, plain, quote};
 
 const DIRECTIVE: &str = "$patch";
 const RETAIN_KEYS: &str = "$retainKeys";
@@ -233,17 +234,6 @@ fn without_directives(value: Value) -> Option<Value> {
     }
 }
 
-fn discard_nulls(value: &mut Value) {
-    match value {
-        Value::Object(map) => {
-            map.retain(|_, v| !v.is_null());
-            map.values_mut().for_each(discard_nulls);
-        }
-        Value::Array(items) => items.iter_mut().for_each(discard_nulls),
-        _ => {}
-    }
-}
-
 fn directive_field(key: &str, prefix: &str, error: &str) -> Result<String, PatchError> {
     key.strip_prefix(prefix).and_then(|rest| rest.strip_prefix('/')).map(str::to_owned).ok_or_else(|| PatchError::BadRequest(error.to_owned()))
 }
@@ -260,15 +250,7 @@ fn expect_array(value: Value) -> Result<Vec<Value>, PatchError> {
 }
 
 fn bad_type(expected: &str, found: &Value) -> PatchError {
-    let found = match found {
-        Value::Null => "%!s(<nil>)",
-        Value::Bool(_) => "bool",
-        Value::Number(n) if n.is_f64() => "float64",
-        Value::Number(_) => "int64",
-        Value::String(_) => "string",
-        Value::Array(_) => "[]interface {}",
-        Value::Object(_) => "map[string]interface {}",
-    };
+    let found = if found.is_null() { "%!s(<nil>)" } else { go_type(found) };
     PatchError::Plain(format!("expected a {expected}, but received a {found}"))
 }
 
