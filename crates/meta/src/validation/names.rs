@@ -48,6 +48,11 @@ fn max_bytes_error(max: usize) -> String {
     format!("must be no more than {max} bytes")
 }
 
+/// The error of a value with more than `max` bytes, as `message` words it.
+fn length_errors(value: &str, max: usize, message: fn(usize) -> String) -> Vec<String> {
+    if value.len() > max { vec![message(max)] } else { Vec::new() }
+}
+
 pub fn range_error(low: i64, high: i64) -> String {
     format!("must be between {low} and {high}, inclusive")
 }
@@ -83,10 +88,7 @@ fn is_label_name(value: &str) -> bool {
 
 /// A label as of RFC 1123: the names of namespaces, containers and services.
 pub fn dns1123_label(value: &str) -> Vec<String> {
-    let mut errors = Vec::new();
-    if value.len() > DNS_LABEL_MAX {
-        errors.push(max_length_error(DNS_LABEL_MAX));
-    }
+    let mut errors = length_errors(value, DNS_LABEL_MAX, max_length_error);
     if !is_dns1123_label(value) {
         if is_dns1123_subdomain(value) {
             errors.push("must not contain dots".to_owned());
@@ -115,10 +117,7 @@ pub fn is_dns1123_subdomain_error(message: &str) -> bool {
 
 /// A subdomain as of RFC 1123: the name of most objects.
 pub fn dns1123_subdomain(value: &str) -> Vec<String> {
-    let mut errors = Vec::new();
-    if value.len() > DNS_SUBDOMAIN_MAX {
-        errors.push(max_length_error(DNS_SUBDOMAIN_MAX));
-    }
+    let mut errors = length_errors(value, DNS_SUBDOMAIN_MAX, max_length_error);
     if !is_dns1123_subdomain(value) {
         errors.push(regex_error(SUBDOMAIN_WORDS, DNS1123_SUBDOMAIN, &["example.com"]));
     }
@@ -127,10 +126,7 @@ pub fn dns1123_subdomain(value: &str) -> Vec<String> {
 
 /// The same rule where upstream counts bytes in its text: prefixes of label keys and kinds with declarative validation.
 pub fn dns1123_subdomain_bytes(value: &str) -> Vec<String> {
-    let mut errors = Vec::new();
-    if value.len() > DNS_SUBDOMAIN_MAX {
-        errors.push(max_bytes_error(DNS_SUBDOMAIN_MAX));
-    }
+    let mut errors = length_errors(value, DNS_SUBDOMAIN_MAX, max_bytes_error);
     if !is_dns1123_subdomain(value) {
         errors.push(regex_error(SUBDOMAIN_WORDS, DNS1123_SUBDOMAIN, &["example.com"]));
     }
@@ -145,10 +141,7 @@ pub fn dns1123_subdomain_with_underscore(value: &str) -> Vec<String> {
         let label = label.strip_prefix('_').unwrap_or(label);
         ends_with(label.as_bytes(), is_lower_alphanumeric, |b| is_lower_alphanumeric(b) || matches!(b, b'-' | b'_'), is_lower_alphanumeric)
     };
-    let mut errors = Vec::new();
-    if value.len() > DNS_SUBDOMAIN_MAX {
-        errors.push(max_length_error(DNS_SUBDOMAIN_MAX));
-    }
+    let mut errors = length_errors(value, DNS_SUBDOMAIN_MAX, max_length_error);
     if !value.split('.').all(is_label) {
         errors.push(regex_error(WORDS, DNS1123_SUBDOMAIN_UNDERSCORE, &["example.com"]));
     }
@@ -159,10 +152,7 @@ pub fn dns1123_subdomain_with_underscore(value: &str) -> Vec<String> {
 pub fn wildcard_dns1123_subdomain(value: &str) -> Vec<String> {
     const WORDS: &str = "a wildcard DNS-1123 subdomain must start with '*.', followed by a valid DNS subdomain, which must consist of \
                          lower case alphanumeric characters, '-' or '.' and end with an alphanumeric character";
-    let mut errors = Vec::new();
-    if value.len() > DNS_SUBDOMAIN_MAX {
-        errors.push(max_length_error(DNS_SUBDOMAIN_MAX));
-    }
+    let mut errors = length_errors(value, DNS_SUBDOMAIN_MAX, max_length_error);
     if !value.strip_prefix("*.").is_some_and(is_dns1123_subdomain) {
         errors.push(regex_error(WORDS, &format!("\\*\\.{DNS1123_SUBDOMAIN}"), &["*.example.com"]));
     }
@@ -173,10 +163,7 @@ pub fn wildcard_dns1123_subdomain(value: &str) -> Vec<String> {
 pub fn dns1035_label(value: &str) -> Vec<String> {
     const WORDS: &str = "a DNS-1035 label must consist of lower case alphanumeric characters or '-', start with an alphabetic character, \
                          and end with an alphanumeric character";
-    let mut errors = Vec::new();
-    if value.len() > DNS_LABEL_MAX {
-        errors.push(max_length_error(DNS_LABEL_MAX));
-    }
+    let mut errors = length_errors(value, DNS_LABEL_MAX, max_length_error);
     if !is_dns1123_label(value) || !value.starts_with(|c: char| c.is_ascii_lowercase()) {
         errors.push(regex_error(WORDS, "[a-z]([-a-z0-9]*[a-z0-9])?", &["my-name", "abc-123"]));
     }
@@ -218,10 +205,7 @@ pub fn qualified_name(value: &str) -> Vec<String> {
 pub fn label_value(value: &str) -> Vec<String> {
     const WORDS: &str = "a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or '.', and must start and \
                          end with an alphanumeric character";
-    let mut errors = Vec::new();
-    if value.len() > LABEL_MAX {
-        errors.push(max_bytes_error(LABEL_MAX));
-    }
+    let mut errors = length_errors(value, LABEL_MAX, max_bytes_error);
     if !value.is_empty() && !is_label_name(value) {
         errors.push(regex_error(WORDS, &format!("({LABEL_KEY})?"), &["MyValue", "my_value", "12345"]));
     }
@@ -265,10 +249,7 @@ pub fn relaxed_env_var_name(value: &str) -> Vec<String> {
 /// The keys of a ConfigMap's or Secret's data.
 pub fn config_map_key(value: &str) -> Vec<String> {
     const WORDS: &str = "a valid config key must consist of alphanumeric characters, '-', '_' or '.'";
-    let mut errors = Vec::new();
-    if value.len() > DNS_SUBDOMAIN_MAX {
-        errors.push(max_length_error(DNS_SUBDOMAIN_MAX));
-    }
+    let mut errors = length_errors(value, DNS_SUBDOMAIN_MAX, max_length_error);
     if value.is_empty() || !value.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'-' | b'_' | b'.')) {
         errors.push(regex_error(WORDS, "[-._a-zA-Z0-9]+", &["key.name", "KEY_NAME", "key-name"]));
     }
@@ -301,10 +282,7 @@ pub fn path_segment_prefix(value: &str) -> Vec<String> {
 
 /// A port's name (RFC 6335).
 pub fn port_name(value: &str) -> Vec<String> {
-    let mut errors = Vec::new();
-    if value.len() > PORT_NAME_MAX {
-        errors.push(max_length_error(PORT_NAME_MAX));
-    }
+    let mut errors = length_errors(value, PORT_NAME_MAX, max_length_error);
     if value.is_empty() || !value.bytes().all(|b| is_lower_alphanumeric(b) || b == b'-') {
         errors.push("must contain only alpha-numeric characters (a-z, 0-9), and hyphens (-)".to_owned());
     }
