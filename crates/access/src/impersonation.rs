@@ -14,6 +14,7 @@ use std::fmt::Write as _;
 use http::HeaderMap;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::gotext::quote;
+use wheelhouse_meta::validation::{dns1123_label, dns1123_subdomain};
 use wheelhouse_schema::{Gate, Minor};
 
 use crate::attributes::{Attributes, Decision, Target};
@@ -26,9 +27,6 @@ const EXTRA_PREFIX: &str = "impersonate-extra-";
 
 /// From how many groups or extra values on one check for all of them (`*`) is tried before one each. Upstream's number.
 const MANY_CHECKS: usize = 4;
-
-/// The longest name of a node (a DNS subdomain).
-const MAX_SUBDOMAIN: usize = 253;
 
 /// The user that the requestor now acts as.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -321,11 +319,7 @@ fn not_domain_prefixed(key: &str) -> Option<&'static str> {
 }
 
 fn is_subdomain(name: &str) -> bool {
-    let label = |l: &str| {
-        let edge = |b: Option<&u8>| b.is_some_and(|b| b.is_ascii_lowercase() || b.is_ascii_digit());
-        l.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-') && edge(l.as_bytes().first()) && edge(l.as_bytes().last())
-    };
-    name.len() <= MAX_SUBDOMAIN && name.split('.').all(label)
+    dns1123_subdomain(name).is_empty()
 }
 
 fn node_name(user: &str) -> Option<&str> {
@@ -335,8 +329,7 @@ fn node_name(user: &str) -> Option<&str> {
 /// Namespace and name of a service account's user name.
 pub(crate) fn account(user: &str) -> Option<(&str, &str)> {
     let (namespace, name) = user.strip_prefix("system:serviceaccount:")?.split_once(':')?;
-    let label = |s: &str| s.len() <= 63 && !s.contains('.') && is_subdomain(s);
-    (label(namespace) && is_subdomain(name)).then_some((namespace, name))
+    (dns1123_label(namespace).is_empty() && is_subdomain(name)).then_some((namespace, name))
 }
 
 /// Whether the requestor is a service account whose token names exactly this node.

@@ -3,7 +3,8 @@
 //! Messages quote strings with `%q`, print numbers with `%v` and maps as `map[a:1]`. Clients and recorded answers hold these texts, so
 //! they are reproduced to the byte.
 
-use std::fmt::Write as _;
+use std::collections::HashSet;
+use std::fmt::{Display, Write as _};
 
 use serde_json::Value;
 
@@ -130,6 +131,18 @@ pub fn float(f: f64) -> String {
     }
     let sign = if exponent < 0 { '-' } else { '+' };
     format!("{mantissa}e{sign}{:02}", exponent.abs())
+}
+
+/// Errors as Kubernetes joins them: a single one bare, several as `[a, b]`, repeated messages once. Empty for no errors.
+pub fn aggregate(errors: &[impl Display]) -> String {
+    let mut seen = HashSet::with_capacity(errors.len());
+    let mut texts: Vec<String> = errors.iter().map(ToString::to_string).collect();
+    texts.retain(|text| seen.insert(text.clone()));
+    match texts.len() {
+        0 => String::new(),
+        1 => texts.remove(0),
+        _ => format!("[{}]", texts.join(", ")),
+    }
 }
 
 /// JSON as Go's encoder writes it: `<`, `>`, `&` and the two line separators are escaped.

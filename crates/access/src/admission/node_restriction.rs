@@ -4,7 +4,7 @@
 //! texts are upstream's.
 
 use serde_json::Value;
-use wheelhouse_meta::{GroupResource, Status};
+use wheelhouse_meta::{GroupResource, Status, gotext};
 use wheelhouse_schema::Gate;
 
 use super::pod::{is_mirror, text};
@@ -309,8 +309,7 @@ impl Check<'_> {
         let audience = asked[0];
         self.refuse(match missing.as_slice() {
             [] => format!("audience {audience:?} not found in pod spec volume, {} is not authorized to request tokens for this audience", user.name),
-            [why] => format!("error validating audience {audience:?}: {why}"),
-            several => format!("error validating audience {audience:?}: [{}]", several.join(", ")),
+            reasons => format!("error validating audience {audience:?}: {}", gotext::aggregate(reasons)),
         })
     }
 

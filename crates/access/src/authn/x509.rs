@@ -2,13 +2,10 @@
 //!
 //! TLS accepts any certificate, so that a foreign one is answered 401 in HTTP instead of a broken handshake; the chain is checked here.
 
-use std::fmt::Write as _;
-
-use aws_lc_rs::digest;
 use wheelhouse_base::Timestamp;
-use wheelhouse_pki::Usage;
 use wheelhouse_pki::certificate_chain::{Issuers, allows, is_valid_at};
 use wheelhouse_pki::certificate_form::{self, is_understood};
+use wheelhouse_pki::{Usage, sha256_hex};
 use x509_parser::certificate::X509Certificate;
 use x509_parser::oid_registry::{Oid, asn1_rs::oid};
 use x509_parser::pem::Pem;
@@ -103,10 +100,7 @@ fn user(leaf: &X509Certificate<'_>, der: &[u8]) -> Result<User, CertificateError
     if uid.as_deref() == Some("") {
         return Err(CertificateError::Malformed);
     }
-    let mut credential = "X509SHA256=".to_owned();
-    for byte in digest::digest(&digest::SHA256, der).as_ref() {
-        let _ = write!(credential, "{byte:02x}");
-    }
+    let credential = format!("X509SHA256={}", sha256_hex(der));
     Ok(User { name: name.to_owned(), uid: uid.unwrap_or_default(), groups, extra: [(CREDENTIAL_ID.to_owned(), vec![credential])].into() })
 }
 

@@ -16,9 +16,10 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use serde_json::Value;
-use wheelhouse_meta::gotext::quote;
+use wheelhouse_meta::gotext::{aggregate, quote};
+use wheelhouse_meta::object::null_as_default;
 
-use super::rule::{Rule, nullable};
+use super::rule::Rule;
 use super::shared;
 use crate::attributes::{Attributes, Decision};
 use crate::user::User;
@@ -78,14 +79,14 @@ pub(super) struct Binding {
     #[serde(skip)]
     pub(super) name: String,
     pub(super) role_ref: RoleRef,
-    #[serde(deserialize_with = "nullable")]
+    #[serde(deserialize_with = "null_as_default")]
     pub(super) subjects: Vec<Subject>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
 struct RoleBody {
-    #[serde(deserialize_with = "nullable")]
+    #[serde(deserialize_with = "null_as_default")]
     rules: Vec<Rule>,
 }
 
@@ -324,16 +325,4 @@ fn allowed_by(binding: &Binding, subject: &Subject) -> String {
     };
     let role = &binding.role_ref;
     ["RBAC: allowed by ", kind, " ", &quote(&name), " of ", &role.kind, " ", &quote(&role.name), " to ", &subject.describe(&binding.namespace)].concat()
-}
-
-/// Errors as upstream joins them: one plain, several in brackets, repeats once.
-pub(crate) fn aggregate(errors: &[RoleNotFound]) -> String {
-    let mut texts: Vec<String> = Vec::new();
-    for error in errors {
-        let text = error.to_string();
-        if !texts.contains(&text) {
-            texts.push(text);
-        }
-    }
-    if texts.len() == 1 { texts.remove(0) } else { format!("[{}]", texts.join(", ")) }
 }

@@ -1,6 +1,6 @@
 //! `authorization.k8s.io/v1`: may somebody do something, and what may I do?
 
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 use wheelhouse_meta::Status;
 use wheelhouse_meta::field::{BadValue, ErrorList, FieldError, Path};
 use wheelhouse_meta::gotext;
@@ -10,7 +10,6 @@ use wheelhouse_meta::validation::{LabelSelectorOptions, label_selector_requireme
 use crate::attributes::{Attributes, Decision, FieldRequirement, Target};
 use crate::field_selector;
 use crate::lookups::Answer;
-use crate::rbac::policy::aggregate;
 use crate::rbac::{Rule, RulesFor};
 use crate::user::User;
 
@@ -227,18 +226,11 @@ pub fn rules(body: &Value, rules_for: &dyn Fn(&str) -> RulesFor) -> Answer<Value
     let paths: Vec<Value> = paths.map(|r| json!({"verbs": r.verbs, "nonResourceURLs": r.non_resource_urls})).collect();
     let mut status = json!({"resourceRules": resource, "nonResourceRules": paths, "incomplete": !found.errors.is_empty()});
     if !found.errors.is_empty() {
-        status["evaluationError"] = aggregate(&found.errors).into();
+        status["evaluationError"] = gotext::aggregate(&found.errors).into();
     }
     Ok(json!({"kind": "SelfSubjectRulesReview", "apiVersion": "authorization.k8s.io/v1", "metadata": {}, "spec": {}, "status": status}))
 }
 
 fn resource_rule(rule: &Rule) -> Value {
-    let mut out = Map::new();
-    out.insert("verbs".into(), json!(rule.verbs));
-    for (key, list) in [("apiGroups", &rule.api_groups), ("resources", &rule.resources), ("resourceNames", &rule.resource_names)] {
-        if !list.is_empty() {
-            out.insert(key.into(), json!(list));
-        }
-    }
-    Value::Object(out)
+    json!(Rule { non_resource_urls: Vec::new(), ..rule.clone() })
 }
