@@ -56,6 +56,18 @@ pub enum Operation {
     Connect,
 }
 
+impl Operation {
+    /// As rules and reviews spell it.
+    fn name(self) -> &'static str {
+        match self {
+            Self::Create => "CREATE",
+            Self::Update => "UPDATE",
+            Self::Delete => "DELETE",
+            Self::Connect => "CONNECT",
+        }
+    }
+}
+
 /// What the plugins say beside their verdict.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Notes {
@@ -116,6 +128,14 @@ impl<'a> Request<'a> {
     /// Whether the cluster's minor turns the gate on.
     pub fn has(&self, gate: Gate) -> bool {
         self.server.minor().has(gate)
+    }
+
+    /// The name in the path, or for a create the name in the object.
+    fn name_of(&self, object: Option<&'a Value>) -> &'a str {
+        match self.attributes.name() {
+            "" => object.map_or("", |object| pod::text(&object["metadata"], "name")),
+            name => name,
+        }
     }
 
     /// A plugin's refusal: `pods "x" is forbidden: WHY`, with the name that the object will have as far as it is known.

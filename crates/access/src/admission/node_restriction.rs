@@ -213,8 +213,7 @@ impl Check<'_> {
     }
 
     fn node(&self) -> Answer<()> {
-        let named = self.request.attributes.name();
-        let named = if named.is_empty() { self.object.map(|object| text(&object["metadata"], "name")).unwrap_or_default() } else { named };
+        let named = self.request.name_of(self.object);
         if named != self.node {
             return self.refuse(format!("node {:?} is not allowed to modify node {named:?}", self.node));
         }
@@ -356,8 +355,7 @@ impl Check<'_> {
 
     /// The name is in the path, or of a create in the object.
     fn own_name(&self, what: &str) -> Answer<()> {
-        let named = self.request.attributes.name();
-        let named = if named.is_empty() { self.object.map(|object| text(&object["metadata"], "name")).unwrap_or_default() } else { named };
+        let named = self.request.name_of(self.object);
         if named == self.node {
             return Ok(());
         }

@@ -19,7 +19,7 @@ pub(super) fn validate(request: &Request<'_>, object: Option<&Value>, lookups: &
     let refuse = |why: String| -> Answer<()> { Err(request.forbidden(object, why)) };
     let mismatch = |why: String| Box::new(Status::plain(why));
     let Some(spec) = object.filter(|_| request.operation == Operation::Create).map(|object| &object["spec"]) else {
-        return refuse(format!("unexpected operation {}", format!("{:?}", request.operation).to_uppercase()));
+        return refuse(format!("unexpected operation {}", request.operation.name()));
     };
     let (namespace, account) = (request.attributes.namespace(), text(spec, "serviceAccountName"));
     let pod_name = format!("{namespace}/{}", text(spec, "podName"));

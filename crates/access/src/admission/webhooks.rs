@@ -127,8 +127,7 @@ impl Hook {
             Ok(hold) => Ok(hold),
             Err(_) if !self.fails_closed() => Ok(false),
             Err(Failure(why)) => {
-                let object = seen.object.or(seen.old).unwrap_or(&Value::Null);
-                let name = Some(seen.request.attributes.name()).filter(|name| !name.is_empty()).unwrap_or(text(&object["metadata"], "name"));
+                let name = seen.request.name_of(seen.object.or(seen.old));
                 Err(Box::new(Status::forbidden(&GroupResource::new(seen.request.group(), seen.request.resource()), name, why)))
             }
         }

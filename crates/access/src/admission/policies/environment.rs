@@ -5,9 +5,9 @@ use wheelhouse_cel::authorization::{Authorizer, Question, Resource, Ruling, Targ
 use wheelhouse_cel::{Bindings, Value as Cel};
 
 use super::matching::requested;
+use crate::admission::Request;
 use crate::admission::pod::text;
 use crate::admission::server::{Matched, Place};
-use crate::admission::{Operation, Request};
 use crate::attributes::{Attributes, Target};
 use crate::field_selector;
 use crate::lookups::Lookups;
@@ -60,13 +60,7 @@ pub(in crate::admission) fn describe(request: &Request<'_>, matched: Matched, ob
         Matched::Other(at) => request.server.others().get(at).cloned().unwrap_or_else(|| own.clone()),
     };
     let whole = object.unwrap_or(&Value::Null);
-    let name = if request.attributes.name().is_empty() { text(&whole["metadata"], "name") } else { request.attributes.name() };
-    let operation = match request.operation {
-        Operation::Create => "CREATE",
-        Operation::Update => "UPDATE",
-        Operation::Delete => "DELETE",
-        Operation::Connect => "CONNECT",
-    };
+    let name = request.name_of(object);
     let kind = kind_of(whole, &there);
     let request_kind = match matched {
         Matched::Requested => kind.clone(),
@@ -76,7 +70,8 @@ pub(in crate::admission) fn describe(request: &Request<'_>, matched: Matched, ob
     };
     let mut described = json!({
         "kind": kind, "resource": place(&there), "requestKind": request_kind, "requestResource": place(&own),
-        "operation": operation, "userInfo": user_info(request.attributes.user), "dryRun": request.dry_run, "options": request.server.options(),
+        "operation": request.operation.name(), "userInfo": user_info(request.attributes.user), "dryRun": request.dry_run,
+        "options": request.server.options(),
     });
     let (subresource, namespace) = (request.subresource(), if request.is("", "namespaces") { name } else { request.attributes.namespace() });
     for (field, value) in [("name", name), ("namespace", namespace), ("subResource", subresource), ("requestSubResource", subresource)] {

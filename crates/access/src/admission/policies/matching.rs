@@ -4,9 +4,8 @@ use serde_json::Value;
 use wheelhouse_meta::selector::LabelSelector;
 
 use super::each;
-use crate::admission::pod::text;
+use crate::admission::Request;
 use crate::admission::server::{Matched, Place};
-use crate::admission::{Operation, Request};
 use crate::attributes::Target;
 use crate::lookups::Lookups;
 
@@ -50,12 +49,6 @@ fn has(list: &Value, word: &str) -> bool {
 
 fn covers(rule: &Value, request: &Request<'_>, object: Option<&Value>, place: &Place) -> bool {
     let namespace = request.attributes.namespace();
-    let operation = match request.operation {
-        Operation::Create => "CREATE",
-        Operation::Update => "UPDATE",
-        Operation::Delete => "DELETE",
-        Operation::Connect => "CONNECT",
-    };
     let is_namespace = place.group.is_empty() && place.resource == "namespaces";
     let scope = match rule["scope"].as_str() {
         Some("Cluster") => namespace.is_empty() || is_namespace,
@@ -64,24 +57,17 @@ fn covers(rule: &Value, request: &Request<'_>, object: Option<&Value>, place: &P
     };
     let names = rule["resourceNames"].as_array().filter(|names| !names.is_empty());
     scope
-        && has(&rule["operations"], operation)
+        && has(&rule["operations"], request.operation.name())
         && has(&rule["apiGroups"], &place.group)
         && has(&rule["apiVersions"], &place.version)
         && each(rule, "resources").filter_map(Value::as_str).any(|pattern| is_resource(pattern, &place.resource, request.subresource()))
-        && names.is_none_or(|names| names.iter().any(|name| name == name_of(request, object)))
+        && names.is_none_or(|names| names.iter().any(|name| name == request.name_of(object)))
 }
 
 /// `pods`, `pods/status`, `pods/*`, `*/scale`, `*` (no subresource) and `*/*`.
 fn is_resource(pattern: &str, resource: &str, subresource: &str) -> bool {
     let (wanted, wanted_sub) = pattern.split_once('/').unwrap_or((pattern, ""));
     (wanted == "*" || wanted == resource) && (wanted_sub == "*" || wanted_sub == subresource)
-}
-
-fn name_of<'a>(request: &'a Request<'_>, object: Option<&'a Value>) -> &'a str {
-    match request.attributes.name() {
-        "" => object.map_or("", |object| text(&object["metadata"], "name")),
-        name => name,
-    }
 }
 
 fn selects(selector: &Value, object: &Value) -> bool {
