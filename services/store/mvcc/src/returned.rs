@@ -51,14 +51,17 @@ impl TxnOutcome {
         };
         self.responses.iter().map(of).sum()
     }
+}
 
-    fn has_changes(&self) -> bool {
-        self.responses.iter().any(|response| match response {
-            OpOutcome::Range { .. } => false,
-            OpOutcome::Put { .. } => true,
-            OpOutcome::Delete { deleted, .. } => *deleted > 0,
-            OpOutcome::Txn(nested) => nested.has_changes(),
-        })
+impl OpOutcome {
+    /// Whether the operation wrote or deleted a record.
+    pub fn has_changes(&self) -> bool {
+        match self {
+            Self::Range { .. } => false,
+            Self::Put { .. } => true,
+            Self::Delete { deleted, .. } => *deleted > 0,
+            Self::Txn(nested) => nested.responses.iter().any(Self::has_changes),
+        }
     }
 }
 
@@ -70,7 +73,7 @@ impl Snapshot {
         let revision = outcome.revision;
         let mut root = self.at(revision)?;
         let mut events: &[Event] = &[];
-        if outcome.has_changes() {
+        if outcome.responses.iter().any(OpOutcome::has_changes) {
             // A compaction keeps the batch of its own revision, although `at` refuses the revision before.
             let batch = self.history.between(revision - 1, revision).next();
             events = &batch.ok_or(Refusal::Compacted { requested: revision, compacted: self.compacted })?.events;

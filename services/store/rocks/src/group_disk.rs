@@ -410,14 +410,7 @@ impl Drop for GroupDisk {
 
 /// The first key after all those that begin with `prefix`. No prefix here is all ones.
 pub(crate) fn after(prefix: &[u8]) -> Vec<u8> {
-    let mut end = prefix.to_vec();
-    while let Some(last) = end.pop() {
-        if last < 0xff {
-            end.push(last + 1);
-            return end;
-        }
-    }
-    vec![0xff; 64]
+    wheelhouse_mvcc::prefix_end(prefix).to_vec()
 }
 
 fn lost(why: &str) -> OpenGroupError {

@@ -47,7 +47,7 @@ pub(crate) fn range_answer(outcome: &OpOutcome, header: pb::ResponseHeader, copy
 
 /// A transaction's answers. Inside it, etcd reports the revision as it stands after each operation; a nested transaction's header stays empty.
 pub(crate) fn responses(outcome: &TxnOutcome, copy: KvCopy) -> Vec<pb::ResponseOp> {
-    let begin = outcome.revision - u64::from(outcome.responses.iter().any(changes));
+    let begin = outcome.revision - u64::from(outcome.responses.iter().any(OpOutcome::has_changes));
     let mut changed = false;
     convert(&outcome.responses, begin, &mut changed, copy)
 }
@@ -58,7 +58,7 @@ fn convert(outcomes: &[OpOutcome], begin: Revision, changed: &mut bool, copy: Kv
 
 fn convert_one(outcome: &OpOutcome, begin: Revision, changed: &mut bool, copy: KvCopy) -> response_op::Response {
     if !matches!(outcome, OpOutcome::Txn(_)) {
-        *changed |= changes(outcome);
+        *changed |= outcome.has_changes();
     }
     let header = Some(pb::ResponseHeader { revision: signed(begin + u64::from(*changed)), ..Default::default() });
     match outcome {
@@ -79,15 +79,6 @@ fn convert_one(outcome: &OpOutcome, begin: Revision, changed: &mut bool, copy: K
             succeeded: nested.succeeded,
             responses: convert(&nested.responses, begin, changed, copy),
         }),
-    }
-}
-
-fn changes(outcome: &OpOutcome) -> bool {
-    match outcome {
-        OpOutcome::Range { .. } => false,
-        OpOutcome::Put { .. } => true,
-        OpOutcome::Delete { deleted, .. } => *deleted > 0,
-        OpOutcome::Txn(nested) => nested.responses.iter().any(changes),
     }
 }
 
