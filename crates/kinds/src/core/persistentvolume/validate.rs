@@ -4,7 +4,7 @@ use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeSpec, VolumeN
 use wheelhouse_meta::validation as names;
 
 use super::source;
-use crate::core::persistentvolumeclaim::validate::{ACCESS_MODES, VOLUME_MODES};
+use crate::core::persistentvolumeclaim::validate::{VOLUME_MODES, compatible_modes};
 use crate::core::pod::validate::{one_of, quantity, scheduling};
 use crate::internal;
 use crate::prelude::*;
@@ -95,12 +95,7 @@ pub fn access_modes(modes: &[String], path: &Path<'_>, errors: &mut ErrorList) {
     if modes.is_empty() {
         errors.push(FieldError::required(path, ""));
     }
-    for mode in modes.iter().filter(|m| !ACCESS_MODES.contains(&m.as_str())) {
-        errors.push(FieldError::not_supported(path, mode, ACCESS_MODES));
-    }
-    if modes.iter().any(|m| m != "ReadWriteOncePod" && ACCESS_MODES.contains(&m.as_str())) && modes.iter().any(|m| m == "ReadWriteOncePod") {
-        errors.push(FieldError::forbidden(path, "may not use ReadWriteOncePod with other access modes"));
-    }
+    compatible_modes(modes, path, errors);
 }
 
 fn capacity(spec: &PersistentVolumeSpec, path: &Path<'_>, errors: &mut ErrorList) {

@@ -53,6 +53,11 @@ pub fn access_modes(modes: &[String], path: &Path<'_>, errors: &mut ErrorList) {
     if modes.is_empty() {
         errors.push(FieldError::required(path, "at least 1 access mode is required"));
     }
+    compatible_modes(modes, path, errors);
+}
+
+/// Each mode must be known, and `ReadWriteOncePod` excludes the others.
+pub(crate) fn compatible_modes(modes: &[String], path: &Path<'_>, errors: &mut ErrorList) {
     for mode in modes {
         if !ACCESS_MODES.contains(&mode.as_str()) {
             errors.push(FieldError::not_supported(path, mode, ACCESS_MODES));

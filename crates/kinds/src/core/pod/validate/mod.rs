@@ -11,6 +11,7 @@ pub mod resources;
 pub mod scheduling;
 mod security;
 mod volume_plugins;
+pub(crate) mod volume_source;
 pub mod volumes;
 
 use std::collections::BTreeSet;
