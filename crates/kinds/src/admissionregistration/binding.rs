@@ -14,16 +14,15 @@ pub fn row(metadata: &ObjectMeta, policy: &str, parameters: &Option<ParamRef>, n
     vec![table::name(metadata), policy.into(), params::cell(parameters), table::age(metadata, now)]
 }
 
-/// `resources` and the name of their field.
-pub fn validate(policy: &str, parameters: &Option<ParamRef>, resources: (&str, &Option<MatchResources>)) -> ErrorList {
+pub fn validate(policy: &str, parameters: &Option<ParamRef>, resources: &Option<MatchResources>) -> ErrorList {
     let mut errors = ErrorList::new();
     let path = Path::new("spec");
     policy_name(policy, &path.child("policyName"), &mut errors);
     if let Some(reference) = parameters {
         params::validate(reference, &path.child("paramRef"), &mut errors);
     }
-    if let Some(of) = resources.1 {
-        rules::match_resources(of, &path.child(resources.0), &mut errors);
+    if let Some(of) = resources {
+        rules::match_resources(of, &path.child("matchResources"), &mut errors);
     }
     errors
 }

@@ -24,6 +24,23 @@ pub use crate::framework::review_versions;
 /// The group's name.
 pub const GROUP: &str = "admissionregistration.k8s.io";
 
+/// What all kinds of the group have in common.
+const STRATEGY: Strategy = Strategy {
+    metadata_on_update: MetadataCheck::Create,
+    warnings: Some(crate::warnings::reserved_suffix),
+    backup: Some(Backup::intent(Rank::Guard)),
+    ..Strategy::DEFAULT
+};
+
+const fn info(kind: &'static str, plural: &'static str, singular: &'static str) -> KindInfo {
+    KindInfo {
+        categories: &["api-extensions"],
+        generation: true,
+        unconditional_update: false,
+        ..KindInfo::cluster(GROUP, "v1", kind, plural, singular)
+    }
+}
+
 /// Kubernetes keeps a suffix for the configurations that it reads from files.
 pub(crate) fn reserved_name(object: &Value) -> Option<FieldError> {
     const WHY: &str = r#"names ending with ".static.k8s.io" are reserved for static manifest-based configurations and cannot be managed via the API"#;

@@ -4,28 +4,17 @@ mod validate;
 
 use k8s_openapi::api::admissionregistration::v1::MutatingAdmissionPolicy;
 
-use super::{GROUP, expressions, policy, rules};
+use super::{expressions, policy, rules};
 use crate::prelude::*;
-use crate::warnings;
 
 pub struct MutatingAdmissionPolicyKind;
 
 impl TypedKind for MutatingAdmissionPolicyKind {
     type Object = MutatingAdmissionPolicy;
 
-    const INFO: KindInfo = KindInfo {
-        categories: &["api-extensions"],
-        generation: true,
-        unconditional_update: false,
-        ..KindInfo::cluster(GROUP, "v1", "MutatingAdmissionPolicy", "mutatingadmissionpolicies", "mutatingadmissionpolicy")
-    };
+    const INFO: KindInfo = super::info("MutatingAdmissionPolicy", "mutatingadmissionpolicies", "mutatingadmissionpolicy");
     const GATE: Option<Gate> = Some(Gate::MutatingAdmissionPolicy);
-    const STRATEGY: Strategy = Strategy {
-        metadata_on_update: MetadataCheck::Create,
-        warnings: Some(warnings::reserved_suffix),
-        backup: Some(Backup::intent(Rank::Guard)),
-        ..Strategy::DEFAULT
-    };
+    const STRATEGY: Strategy = super::STRATEGY;
 
     fn default(object: &mut MutatingAdmissionPolicy) {
         let spec = object.spec.get_or_insert_default();

@@ -2,28 +2,17 @@
 
 use k8s_openapi::api::admissionregistration::v1::MutatingAdmissionPolicyBinding;
 
-use super::{GROUP, binding, rules};
+use super::{binding, rules};
 use crate::prelude::*;
-use crate::warnings;
 
 pub struct MutatingAdmissionPolicyBindingKind;
 
 impl TypedKind for MutatingAdmissionPolicyBindingKind {
     type Object = MutatingAdmissionPolicyBinding;
 
-    const INFO: KindInfo = KindInfo {
-        categories: &["api-extensions"],
-        generation: true,
-        unconditional_update: false,
-        ..KindInfo::cluster(GROUP, "v1", "MutatingAdmissionPolicyBinding", "mutatingadmissionpolicybindings", "mutatingadmissionpolicybinding")
-    };
+    const INFO: KindInfo = super::info("MutatingAdmissionPolicyBinding", "mutatingadmissionpolicybindings", "mutatingadmissionpolicybinding");
     const GATE: Option<Gate> = Some(Gate::MutatingAdmissionPolicy);
-    const STRATEGY: Strategy = Strategy {
-        metadata_on_update: MetadataCheck::Create,
-        warnings: Some(warnings::reserved_suffix),
-        backup: Some(Backup::intent(Rank::Guard)),
-        ..Strategy::DEFAULT
-    };
+    const STRATEGY: Strategy = super::STRATEGY;
 
     fn default(object: &mut MutatingAdmissionPolicyBinding) {
         if let Some(resources) = object.spec.as_mut().and_then(|s| s.match_resources.as_mut()) {
@@ -53,7 +42,7 @@ impl TypedKind for MutatingAdmissionPolicyBindingKind {
 
 fn validate(object: &MutatingAdmissionPolicyBinding) -> ErrorList {
     let spec = object.spec.clone().unwrap_or_default();
-    let mut errors = binding::validate(text(&spec.policy_name), &spec.param_ref, ("matchResources", &spec.match_resources));
+    let mut errors = binding::validate(text(&spec.policy_name), &spec.param_ref, &spec.match_resources);
     rules::mutating_operations(&spec.match_resources, &Path::new("spec.matchResources"), &mut errors);
     errors
 }

@@ -2,27 +2,16 @@
 
 use k8s_openapi::api::admissionregistration::v1::MutatingWebhookConfiguration;
 
-use super::{GROUP, expressions, webhook};
+use super::{expressions, webhook};
 use crate::prelude::*;
-use crate::warnings;
 
 pub struct MutatingWebhookConfigurationKind;
 
 impl TypedKind for MutatingWebhookConfigurationKind {
     type Object = MutatingWebhookConfiguration;
 
-    const INFO: KindInfo = KindInfo {
-        categories: &["api-extensions"],
-        generation: true,
-        unconditional_update: false,
-        ..KindInfo::cluster(GROUP, "v1", "MutatingWebhookConfiguration", "mutatingwebhookconfigurations", "mutatingwebhookconfiguration")
-    };
-    const STRATEGY: Strategy = Strategy {
-        metadata_on_update: MetadataCheck::Create,
-        warnings: Some(warnings::reserved_suffix),
-        backup: Some(Backup::intent(Rank::Guard)),
-        ..Strategy::DEFAULT
-    };
+    const INFO: KindInfo = super::info("MutatingWebhookConfiguration", "mutatingwebhookconfigurations", "mutatingwebhookconfiguration");
+    const STRATEGY: Strategy = super::STRATEGY;
 
     fn default(object: &mut MutatingWebhookConfiguration) {
         object.webhooks.iter_mut().flatten().for_each(webhook::default_mutating);

@@ -5,10 +5,9 @@ mod validate;
 
 use k8s_openapi::api::admissionregistration::v1::{ValidatingAdmissionPolicy, ValidatingAdmissionPolicyStatus};
 
-use super::{GROUP, expressions, policy, rules};
+use super::{expressions, policy, rules};
 use crate::prelude::*;
 use crate::status_metadata;
-use crate::warnings;
 
 pub struct ValidatingAdmissionPolicyKind;
 
@@ -16,19 +15,10 @@ impl TypedKind for ValidatingAdmissionPolicyKind {
     type Object = ValidatingAdmissionPolicy;
 
     const INFO: KindInfo = KindInfo {
-        categories: &["api-extensions"],
         subresources: &[subresource::STATUS],
-        generation: true,
-        unconditional_update: false,
-        ..KindInfo::cluster(GROUP, "v1", "ValidatingAdmissionPolicy", "validatingadmissionpolicies", "validatingadmissionpolicy")
+        ..super::info("ValidatingAdmissionPolicy", "validatingadmissionpolicies", "validatingadmissionpolicy")
     };
-    const STRATEGY: Strategy = Strategy {
-        reset_fields: &[("status", METADATA_AND_SPEC)],
-        metadata_on_update: MetadataCheck::Create,
-        warnings: Some(warnings::reserved_suffix),
-        backup: Some(Backup::intent(Rank::Guard)),
-        ..Strategy::DEFAULT
-    };
+    const STRATEGY: Strategy = Strategy { reset_fields: &[("status", METADATA_AND_SPEC)], ..super::STRATEGY };
 
     fn default(object: &mut ValidatingAdmissionPolicy) {
         let spec = object.spec.get_or_insert_default();

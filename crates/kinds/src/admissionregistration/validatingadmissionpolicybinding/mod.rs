@@ -2,9 +2,8 @@
 
 use k8s_openapi::api::admissionregistration::v1::ValidatingAdmissionPolicyBinding;
 
-use super::{GROUP, binding, rules};
+use super::{binding, rules};
 use crate::prelude::*;
-use crate::warnings;
 
 pub struct ValidatingAdmissionPolicyBindingKind;
 
@@ -13,18 +12,8 @@ const ACTIONS: &[&str] = &["Audit", "Deny", "Warn"];
 impl TypedKind for ValidatingAdmissionPolicyBindingKind {
     type Object = ValidatingAdmissionPolicyBinding;
 
-    const INFO: KindInfo = KindInfo {
-        categories: &["api-extensions"],
-        generation: true,
-        unconditional_update: false,
-        ..KindInfo::cluster(GROUP, "v1", "ValidatingAdmissionPolicyBinding", "validatingadmissionpolicybindings", "validatingadmissionpolicybinding")
-    };
-    const STRATEGY: Strategy = Strategy {
-        metadata_on_update: MetadataCheck::Create,
-        warnings: Some(warnings::reserved_suffix),
-        backup: Some(Backup::intent(Rank::Guard)),
-        ..Strategy::DEFAULT
-    };
+    const INFO: KindInfo = super::info("ValidatingAdmissionPolicyBinding", "validatingadmissionpolicybindings", "validatingadmissionpolicybinding");
+    const STRATEGY: Strategy = super::STRATEGY;
 
     fn default(object: &mut ValidatingAdmissionPolicyBinding) {
         if let Some(resources) = object.spec.match_resources.as_mut() {
@@ -53,7 +42,7 @@ impl TypedKind for ValidatingAdmissionPolicyBindingKind {
 
 fn validate(object: &ValidatingAdmissionPolicyBinding) -> ErrorList {
     let spec = &object.spec;
-    let mut errors = binding::validate(&spec.policy_name, &spec.param_ref, ("matchResources", &spec.match_resources));
+    let mut errors = binding::validate(&spec.policy_name, &spec.param_ref, &spec.match_resources);
     let path = Path::new("spec");
     actions(&spec.validation_actions, &path.child("validationActions"), &mut errors);
     errors

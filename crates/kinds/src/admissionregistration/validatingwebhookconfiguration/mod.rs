@@ -2,27 +2,16 @@
 
 use k8s_openapi::api::admissionregistration::v1::ValidatingWebhookConfiguration;
 
-use super::{GROUP, expressions, webhook};
+use super::{expressions, webhook};
 use crate::prelude::*;
-use crate::warnings;
 
 pub struct ValidatingWebhookConfigurationKind;
 
 impl TypedKind for ValidatingWebhookConfigurationKind {
     type Object = ValidatingWebhookConfiguration;
 
-    const INFO: KindInfo = KindInfo {
-        categories: &["api-extensions"],
-        generation: true,
-        unconditional_update: false,
-        ..KindInfo::cluster(GROUP, "v1", "ValidatingWebhookConfiguration", "validatingwebhookconfigurations", "validatingwebhookconfiguration")
-    };
-    const STRATEGY: Strategy = Strategy {
-        metadata_on_update: MetadataCheck::Create,
-        warnings: Some(warnings::reserved_suffix),
-        backup: Some(Backup::intent(Rank::Guard)),
-        ..Strategy::DEFAULT
-    };
+    const INFO: KindInfo = super::info("ValidatingWebhookConfiguration", "validatingwebhookconfigurations", "validatingwebhookconfiguration");
+    const STRATEGY: Strategy = super::STRATEGY;
 
     fn default(object: &mut ValidatingWebhookConfiguration) {
         object.webhooks.iter_mut().flatten().for_each(webhook::default_validating);
