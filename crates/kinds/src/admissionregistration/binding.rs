@@ -17,7 +17,8 @@ pub fn row(metadata: &ObjectMeta, policy: &str, parameters: &Option<ParamRef>, n
 pub fn validate(policy: &str, parameters: &Option<ParamRef>, resources: &Option<MatchResources>) -> ErrorList {
     let mut errors = ErrorList::new();
     let path = Path::new("spec");
-    policy_name(policy, &path.child("policyName"), &mut errors);
+    // The policy need not exist.
+    validation::required_name(policy, names::dns1123_subdomain, &path.child("policyName"), &mut errors);
     if let Some(reference) = parameters {
         params::validate(reference, &path.child("paramRef"), &mut errors);
     }
@@ -25,13 +26,4 @@ pub fn validate(policy: &str, parameters: &Option<ParamRef>, resources: &Option<
         rules::match_resources(of, &path.child("matchResources"), &mut errors);
     }
     errors
-}
-
-/// The policy need not exist.
-fn policy_name(name: &str, path: &Path<'_>, errors: &mut ErrorList) {
-    if name.is_empty() {
-        errors.push(FieldError::required(path, ""));
-    } else {
-        validation::texts(names::dns1123_subdomain(name), name, path, errors);
-    }
 }

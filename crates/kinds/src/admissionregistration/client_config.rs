@@ -33,12 +33,8 @@ pub fn url(url: &str, path: &Path<'_>, errors: &mut ErrorList) {
 
 /// A Service, with the port and the path of the webhook on it. `http_path` is absent where the root is meant.
 pub fn service(name: &str, namespace: &str, http_path: Option<&str>, port: i32, path: &Path<'_>, errors: &mut ErrorList) {
-    if name.is_empty() {
-        errors.push(FieldError::required(&path.child("name"), ""));
-    }
-    if namespace.is_empty() {
-        errors.push(FieldError::required(&path.child("namespace"), ""));
-    }
+    validation::require(name, &path.child("name"), errors);
+    validation::require(namespace, &path.child("namespace"), errors);
     let problems = names::port_number(i64::from(port));
     if !problems.is_empty() {
         errors.push(FieldError::invalid(&path.child("port"), port, format!("port is not valid: {}", problems.join(","))));

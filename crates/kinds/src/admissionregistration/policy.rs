@@ -50,11 +50,6 @@ pub fn validate(policy: &Common<'_>, path: &Path<'_>, errors: &mut ErrorList) ->
 
 fn param_kind(kind: &ParamKind, path: &Path<'_>, errors: &mut ErrorList) {
     let (api_version, here) = (text(&kind.api_version), path.child("apiVersion"));
-    let mut joined = |value: &str, problems: Vec<String>| {
-        if !problems.is_empty() {
-            errors.push(FieldError::invalid(&here, value, problems.join(",")));
-        }
-    };
     match api_version.split_once('/') {
         _ if api_version.is_empty() => errors.push(FieldError::required(&here, "")),
         Some((_, rest)) if rest.contains('/') => {
@@ -63,12 +58,12 @@ fn param_kind(kind: &ParamKind, path: &Path<'_>, errors: &mut ErrorList) {
         split => {
             let (group, version) = split.unwrap_or(("", api_version));
             if !group.is_empty() {
-                joined(group, names::dns1123_subdomain(group));
+                validation::as_one_error(names::dns1123_subdomain(group), group, &here, errors);
             }
             if version.is_empty() {
-                joined(api_version, vec!["version must be specified".to_owned()]);
+                errors.push(FieldError::invalid(&here, api_version, "version must be specified"));
             } else {
-                joined(version, names::dns1035_label(version));
+                validation::as_one_error(names::dns1035_label(version), version, &here, errors);
             }
         }
     }

@@ -50,9 +50,7 @@ pub fn rule(rule: &RuleWithOperations, path: &Path<'_>, errors: &mut ErrorList) 
     let (operations, here) = (items(&rule.operations), path.child("operations"));
     some_and_alone(operations, "operations", &here, errors);
     for (at, operation) in operations.iter().enumerate() {
-        if !OPERATIONS.contains(&operation.as_str()) {
-            errors.push(FieldError::not_supported(&here.index(at), operation, OPERATIONS));
-        }
+        validation::supported(operation, OPERATIONS, &here.index(at), errors);
     }
     some_and_alone(items(&rule.api_groups), "API groups", &path.child("apiGroups"), errors);
     let (versions, here) = (items(&rule.api_versions), path.child("apiVersions"));
@@ -161,14 +159,10 @@ fn named_rule(named: &NamedRuleWithOperations, path: &Path<'_>, errors: &mut Err
 
 /// Conditions, each with a name of its own and an expression.
 pub fn match_conditions(conditions: &[MatchCondition], environment: &Environment, path: &Path<'_>, errors: &mut ErrorList) {
-    if conditions.len() > MAX_CONDITIONS {
-        errors.push(FieldError::too_many(path, conditions.len(), MAX_CONDITIONS));
-    }
+    validation::at_most(conditions.len(), MAX_CONDITIONS, path, errors);
     for (at, condition) in conditions.iter().enumerate() {
         let path = path.index(at);
-        if condition.expression.trim().is_empty() {
-            errors.push(FieldError::required(&path.child("expression"), ""));
-        }
+        validation::require(condition.expression.trim(), &path.child("expression"), errors);
         expressions::compile(condition.expression.trim(), environment, &Wanted::Bool, &path.child("expression"), errors);
         let (name, here) = (&condition.name, path.child("name"));
         if name.is_empty() {

@@ -14,9 +14,7 @@ pub fn validate<'a>(types: impl Iterator<Item = &'a str>) -> ErrorList {
             errors.push(FieldError::duplicate(&here.child("type"), type_));
         }
         seen.push(type_);
-        if type_.is_empty() {
-            errors.push(FieldError::required(&here.child("type"), ""));
-        }
+        validation::require(type_, &here.child("type"), &mut errors);
     }
     errors
 }

@@ -179,6 +179,41 @@ pub fn text_at(object: &Value, path: &str) -> String {
     }
 }
 
+/// Reports all complaints of a plain text check as one invalid value.
+pub(crate) fn as_one_error(problems: Vec<String>, value: &str, path: &Path<'_>, errors: &mut ErrorList) {
+    if !problems.is_empty() {
+        errors.push(FieldError::invalid(path, value, problems.join(",")));
+    }
+}
+
+/// Reports an empty string as missing.
+pub(crate) fn require(value: &str, path: &Path<'_>, errors: &mut ErrorList) {
+    if value.is_empty() {
+        errors.push(FieldError::required(path, ""));
+    }
+}
+
+/// Checks the format of a name, unless it is empty.
+pub(crate) fn optional_name(value: &str, check: fn(&str) -> Vec<String>, path: &Path<'_>, errors: &mut ErrorList) {
+    if !value.is_empty() {
+        texts(check(value), value, path, errors);
+    }
+}
+
+/// Like [`optional_name`], and reports an empty name as missing.
+pub(crate) fn required_name(value: &str, check: fn(&str) -> Vec<String>, path: &Path<'_>, errors: &mut ErrorList) {
+    require(value, path, errors);
+    optional_name(value, check, path, errors);
+}
+
+/// Reports a list with more than `max` items. Returns whether it fits.
+pub(crate) fn at_most(count: usize, max: usize, path: &Path<'_>, errors: &mut ErrorList) -> bool {
+    if count > max {
+        errors.push(FieldError::too_many(path, count, max));
+    }
+    count <= max
+}
+
 /// Requires one of the allowed values. An empty value is reported as unsupported, not as missing.
 pub(crate) fn supported(value: &str, allowed: &[&str], path: &Path<'_>, errors: &mut ErrorList) {
     if !allowed.contains(&value) {

@@ -48,14 +48,8 @@ pub fn validate(role: &RoleRef, subjects: &Option<Vec<Subject>>, kinds: &[&str],
     if group != GROUP {
         errors.push(FieldError::not_supported(&path.child("apiGroup"), group, &[GROUP]));
     }
-    if !kinds.contains(&role.kind.as_str()) {
-        errors.push(FieldError::not_supported(&path.child("kind"), &role.kind, kinds));
-    }
-    if role.name.is_empty() {
-        errors.push(FieldError::required(&path.child("name"), ""));
-    } else {
-        validation::texts(names::path_segment_name(&role.name), &role.name, &path.child("name"), &mut errors);
-    }
+    validation::supported(&role.kind, kinds, &path.child("kind"), &mut errors);
+    validation::required_name(&role.name, names::path_segment_name, &path.child("name"), &mut errors);
     let path = Path::new("subjects");
     for (at, subject) in items(subjects).iter().enumerate() {
         subject_is_sound(subject, namespaced, &path.index(at), &mut errors);
@@ -64,15 +58,11 @@ pub fn validate(role: &RoleRef, subjects: &Option<Vec<Subject>>, kinds: &[&str],
 }
 
 fn subject_is_sound(subject: &Subject, namespaced: bool, path: &Path<'_>, errors: &mut ErrorList) {
-    if subject.name.is_empty() {
-        errors.push(FieldError::required(&path.child("name"), ""));
-    }
+    validation::require(&subject.name, &path.child("name"), errors);
     let group = text(&subject.api_group);
     match subject.kind.as_str() {
         "ServiceAccount" => {
-            if !subject.name.is_empty() {
-                validation::texts(names::dns1123_subdomain(&subject.name), &subject.name, &path.child("name"), errors);
-            }
+            validation::optional_name(&subject.name, names::dns1123_subdomain, &path.child("name"), errors);
             if !group.is_empty() {
                 errors.push(FieldError::not_supported(&path.child("apiGroup"), group, &[""]));
             }

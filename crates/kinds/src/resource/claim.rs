@@ -85,7 +85,7 @@ fn request(request: &DeviceRequest, path: &Path<'_>, errors: &mut ErrorList) {
 }
 
 fn exact(request: &ExactDeviceRequest, path: &Path<'_>, errors: &mut ErrorList) {
-    class(&request.device_class_name, &path.child("deviceClassName"), errors);
+    validation::required_name(&request.device_class_name, meta::dns1123_subdomain, &path.child("deviceClassName"), errors);
     selectors(items(&request.selectors), &path.child("selectors"), errors);
     amount(text(&request.allocation_mode), request.count.unwrap_or_default(), path, errors);
     taints::tolerations(items(&request.tolerations), &path.child("tolerations"), errors);
@@ -93,18 +93,10 @@ fn exact(request: &ExactDeviceRequest, path: &Path<'_>, errors: &mut ErrorList) 
 
 fn sub_request(request: &DeviceSubRequest, path: &Path<'_>, errors: &mut ErrorList) {
     names::label(&request.name, &path.child("name"), errors);
-    class(&request.device_class_name, &path.child("deviceClassName"), errors);
+    validation::required_name(&request.device_class_name, meta::dns1123_subdomain, &path.child("deviceClassName"), errors);
     selectors(items(&request.selectors), &path.child("selectors"), errors);
     amount(text(&request.allocation_mode), request.count.unwrap_or_default(), path, errors);
     taints::tolerations(items(&request.tolerations), &path.child("tolerations"), errors);
-}
-
-fn class(name: &str, path: &Path<'_>, errors: &mut ErrorList) {
-    if name.is_empty() {
-        errors.push(FieldError::required(path, ""));
-    } else {
-        validation::texts(meta::dns1123_subdomain(name), name, path, errors);
-    }
 }
 
 fn amount(mode: &str, count: i64, path: &Path<'_>, errors: &mut ErrorList) {

@@ -4,8 +4,7 @@ use crate::prelude::*;
 
 /// Looks at every item of a list that is not too long; a longer one is refused unread.
 pub fn list<T>(list: &[T], max: usize, path: &Path<'_>, errors: &mut ErrorList, mut one: impl FnMut(&T, &Path<'_>, &mut ErrorList)) {
-    if list.len() > max {
-        errors.push(FieldError::too_many(path, list.len(), max));
+    if !validation::at_most(list.len(), max, path, errors) {
         return;
     }
     for (at, item) in list.iter().enumerate() {

@@ -101,9 +101,7 @@ pub fn status(object: &ValidatingAdmissionPolicy) -> ErrorList {
     let checking = object.status.as_ref().and_then(|s| s.type_checking.as_ref());
     for (at, warning) in checking.map(|c| items(&c.expression_warnings)).unwrap_or_default().iter().enumerate() {
         let path = path.index(at);
-        if warning.warning.is_empty() {
-            errors.push(FieldError::required(&path.child("warning"), ""));
-        }
+        validation::require(&warning.warning, &path.child("warning"), &mut errors);
         let field_ref = warning.field_ref.trim();
         if field_ref.is_empty() {
             errors.push(FieldError::required(&path.child("fieldRef"), ""));

@@ -50,9 +50,7 @@ fn validate(object: &ValidatingAdmissionPolicyBinding) -> ErrorList {
 
 fn actions(actions: &[String], path: &Path<'_>, errors: &mut ErrorList) {
     for (at, action) in actions.iter().enumerate() {
-        if !ACTIONS.contains(&action.as_str()) {
-            errors.push(FieldError::not_supported(&path.index(at), action, ACTIONS));
-        }
+        validation::supported(action, ACTIONS, &path.index(at), errors);
         if actions[..at].contains(action) {
             errors.push(FieldError::duplicate(&path.index(at), action));
         }

@@ -117,9 +117,7 @@ fn spec(definition: Definition<'_>, old: Option<Definition<'_>>, errors: &mut Er
     errors.extend(versions::check(definition, old));
     let CustomResourceDefinitionNames { plural, singular, kind, list_kind, .. } = &spec.names;
     for (field, name) in [("plural", plural.as_str()), ("singular", text(singular)), ("kind", kind.as_str()), ("listKind", text(list_kind))] {
-        if name.is_empty() {
-            errors.push(FieldError::required(&path.child("names").child(field), ""));
-        }
+        validation::require(name, &path.child("names").child(field), errors);
     }
     self::names(&spec.names, &path.child("names"), errors);
     if let Some(conversion) = &spec.conversion {
@@ -137,9 +135,7 @@ fn spec(definition: Definition<'_>, old: Option<Definition<'_>>, errors: &mut Er
 
 fn names(names: &CustomResourceDefinitionNames, path: &Path<'_>, errors: &mut ErrorList) {
     let label = |field: &str, value: &str, errors: &mut ErrorList| {
-        if !value.is_empty() {
-            validation::texts(names::dns1035_label(value), value, &path.child(field), errors);
-        }
+        validation::optional_name(value, names::dns1035_label, &path.child(field), errors);
     };
     // Kinds are CamelCase, and otherwise labels.
     let kind = |field: &str, value: &str, errors: &mut ErrorList| {

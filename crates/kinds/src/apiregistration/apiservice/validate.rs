@@ -23,11 +23,11 @@ pub fn service(object: &APIService) -> ErrorList {
         validation::texts(problems, name, &path, &mut errors);
     }
     if !group.is_empty() {
-        one_error(names::dns1123_subdomain(group), group, &path.child("group"), &mut errors);
+        validation::as_one_error(names::dns1123_subdomain(group), group, &path.child("group"), &mut errors);
     } else if version != "v1" {
         errors.push(FieldError::required(&path.child("group"), "only v1 may have an empty group and it better be legacy kube"));
     }
-    one_error(names::dns1035_label(version), version, &path.child("version"), &mut errors);
+    validation::as_one_error(names::dns1035_label(version), version, &path.child("version"), &mut errors);
     let priorities =
         [("groupPriorityMinimum", spec.group_priority_minimum, MAX_GROUP_PRIORITY), ("versionPriority", spec.version_priority, MAX_VERSION_PRIORITY)];
     for (field, priority, max) in priorities {
@@ -54,18 +54,9 @@ pub fn service(object: &APIService) -> ErrorList {
     errors
 }
 
-/// All complaints of a text check in one message.
-fn one_error(problems: Vec<String>, value: &str, path: &Path<'_>, errors: &mut ErrorList) {
-    if !problems.is_empty() {
-        errors.push(FieldError::invalid(path, value, problems.join(",")));
-    }
-}
-
 fn reference(service: &ServiceReference, path: &Path<'_>, errors: &mut ErrorList) {
     for (field, value) in [("namespace", text(&service.namespace)), ("name", text(&service.name))] {
-        if value.is_empty() {
-            errors.push(FieldError::required(&path.child(field), ""));
-        }
+        validation::require(value, &path.child(field), errors);
     }
     if let Some(port) = service.port {
         for problem in names::port_number(i64::from(port)) {

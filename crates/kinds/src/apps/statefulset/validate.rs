@@ -22,9 +22,7 @@ pub fn create(object: &StatefulSet, cx: &RequestContext<'_>) -> ErrorList {
         persistentvolumeclaim::validate::spec(&claim, &spec_path.child("volumeClaimTemplates").index(index).child("spec"), &mut errors);
     }
     self::spec(&spec, cx, &spec_path, &mut errors);
-    if let Some(service) = spec.service_name.as_ref().filter(|n| !n.is_empty()) {
-        validation::texts(names::dns1123_label(service), service, &spec_path.child("serviceName"), &mut errors);
-    }
+    validation::optional_name(text(&spec.service_name), names::dns1123_label, &spec_path.child("serviceName"), &mut errors);
     errors
 }
 

@@ -54,11 +54,7 @@ pub fn too_few_replicas(min: i32) -> FieldError {
 /// A reference to an object that is scaled or measured.
 pub fn reference(target: &CrossVersionObjectReference, allow_core_group: bool, path: &Path<'_>, errors: &mut ErrorList) {
     for (field, value) in [("kind", &target.kind), ("name", &target.name)] {
-        if value.is_empty() {
-            errors.push(FieldError::required(&path.child(field), ""));
-        } else {
-            validation::texts(names::path_segment_name(value), value, &path.child(field), errors);
-        }
+        validation::required_name(value, names::path_segment_name, &path.child(field), errors);
     }
     let version = text(&target.api_version);
     let why = match GroupVersion::parse(version) {
@@ -90,9 +86,7 @@ fn scaling_rules(rules: &HPAScalingRules, path: &Path<'_>, errors: &mut ErrorLis
     }
     for (at, policy) in policies.iter().enumerate() {
         let path = here.index(at);
-        if !matches!(policy.type_.as_str(), "Percent" | "Pods") {
-            errors.push(FieldError::not_supported(&path.child("type"), &policy.type_, &["Percent", "Pods"]));
-        }
+        validation::supported(&policy.type_, &["Percent", "Pods"], &path.child("type"), errors);
         for (field, value) in [("value", policy.value), ("periodSeconds", policy.period_seconds)] {
             if value <= 0 {
                 errors.push(FieldError::invalid(&path.child(field), value, "must be greater than zero"));

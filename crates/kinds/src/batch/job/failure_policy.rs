@@ -15,9 +15,7 @@ const MAX_PATTERNS: usize = 20;
 
 pub fn validate(spec: &JobSpec, policy: &PodFailurePolicy, path: &Path<'_>, errors: &mut ErrorList) {
     let path = path.child("rules");
-    if policy.rules.len() > MAX_RULES {
-        errors.push(FieldError::too_many(&path, policy.rules.len(), MAX_RULES));
-    }
+    validation::at_most(policy.rules.len(), MAX_RULES, &path, errors);
     for (at, rule_) in policy.rules.iter().enumerate() {
         rule(spec, rule_, &path.index(at), errors);
     }
@@ -35,9 +33,7 @@ fn rule(spec: &JobSpec, rule: &PodFailurePolicyRule, path: &Path<'_>, errors: &m
     }
     let patterns = items(&rule.on_pod_conditions);
     let here = path.child("onPodConditions");
-    if patterns.len() > MAX_PATTERNS {
-        errors.push(FieldError::too_many(&here, patterns.len(), MAX_PATTERNS));
-    }
+    validation::at_most(patterns.len(), MAX_PATTERNS, &here, errors);
     for (at, pattern) in patterns.iter().enumerate() {
         let path = here.index(at);
         validation::texts(names::qualified_name(&pattern.type_), &pattern.type_, &path.child("type"), errors);

@@ -13,9 +13,7 @@ pub fn validate(spec: &JobSpec, policy: &SuccessPolicy, path: &Path<'_>, errors:
     if policy.rules.is_empty() {
         errors.push(FieldError::required(&path, "at least one rules must be specified when the successPolicy is specified"));
     }
-    if policy.rules.len() > MAX_RULES {
-        errors.push(FieldError::too_many(&path, policy.rules.len(), MAX_RULES));
-    }
+    validation::at_most(policy.rules.len(), MAX_RULES, &path, errors);
     let completions = spec.completions.unwrap_or_default();
     for (at, rule) in policy.rules.iter().enumerate() {
         let path = path.index(at);

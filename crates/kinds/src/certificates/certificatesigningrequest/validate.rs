@@ -73,9 +73,7 @@ fn usages(usages: &[String], path: &Path<'_>, errors: &mut ErrorList) {
         errors.push(FieldError::required(path, ""));
     }
     for (at, usage) in usages.iter().enumerate() {
-        if !USAGES.contains(&usage.as_str()) {
-            errors.push(FieldError::not_supported(&path.index(at), usage, USAGES));
-        }
+        validation::supported(usage, USAGES, &path.index(at), errors);
     }
     for (at, usage) in usages.iter().enumerate() {
         if usages[..at].contains(usage) {
@@ -121,9 +119,7 @@ fn fault_of_chain(text: &str) -> Option<String> {
 }
 
 fn one_condition(condition: &CertificateSigningRequestCondition, path: &Path<'_>, errors: &mut ErrorList) {
-    if condition.type_.is_empty() {
-        errors.push(FieldError::required(&path.child("type"), ""));
-    }
+    validation::require(&condition.type_, &path.child("type"), errors);
     // A decision is there or it is not; what else signers report may be anything.
     let allowed: &[&str] = if LASTING.contains(&condition.type_.as_str()) { &["True"] } else { &["False", "True", "Unknown"] };
     if condition.status.is_empty() {

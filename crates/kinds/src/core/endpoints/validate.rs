@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use k8s_openapi::api::core::v1::{EndpointAddress, EndpointPort, Endpoints};
 use wheelhouse_meta::validation as names;
 
+use crate::core::pod::validate::one_of;
 use crate::legacy_ip;
 use crate::prelude::*;
 
@@ -35,9 +36,7 @@ pub fn endpoints(object: &Endpoints) -> ErrorList {
 fn address(address: &EndpointAddress, path: &Path<'_>, errors: &mut ErrorList) {
     let ip = path.child("ip");
     errors.extend(legacy_ip::ip(&address.ip, &ip));
-    if let Some(name) = address.hostname.as_ref().filter(|h| !h.is_empty()) {
-        validation::texts(names::dns1123_label(name), name, &path.child("hostname"), errors);
-    }
+    validation::optional_name(text(&address.hostname), names::dns1123_label, &path.child("hostname"), errors);
     if let Some(node) = &address.node_name {
         validation::texts(names::dns1123_subdomain(node), node, &path.child("nodeName"), errors);
     }
@@ -84,9 +83,5 @@ fn port(port: &EndpointPort, name_required: bool, path: &Path<'_>, errors: &mut 
 }
 
 pub fn protocol(protocol: &str, path: &Path<'_>, errors: &mut ErrorList) {
-    if protocol.is_empty() {
-        errors.push(FieldError::required(path, ""));
-    } else if !matches!(protocol, "SCTP" | "TCP" | "UDP") {
-        errors.push(FieldError::not_supported(path, protocol, &["SCTP", "TCP", "UDP"]));
-    }
+    one_of(protocol, &["SCTP", "TCP", "UDP"], path, errors);
 }

@@ -22,9 +22,7 @@ pub fn create(object: &Event, cx: &RequestContext<'_>) -> ErrorList {
         return errors;
     }
     let name = text(&object.metadata.name);
-    if !name.is_empty() {
-        validation::texts(names::dns1123_subdomain(name), name, &Path::new("metadata.name"), &mut errors);
-    }
+    validation::optional_name(name, names::dns1123_subdomain, &Path::new("metadata.name"), &mut errors);
     if let Some(prefix) = &object.metadata.generate_name {
         validation::texts(names::NameFormat::Dns1123Subdomain.check(prefix, true), prefix, &Path::new("metadata.generateName"), &mut errors);
     }
@@ -115,9 +113,7 @@ fn common(object: &Event, cx: &RequestContext<'_>) -> ErrorList {
         }
         let controller = Path::new(if is_newer_api(cx) { "reportingController" } else { "reportingComponent" });
         let component = text(&object.reporting_component);
-        if component.is_empty() {
-            errors.push(FieldError::required(&controller, ""));
-        }
+        validation::require(component, &controller, &mut errors);
         validation::texts(names::qualified_name(component), component, &controller, &mut errors);
         let limited = [
             ("reportingInstance", text(&object.reporting_instance), REPORTING_INSTANCE_MAX),
@@ -125,9 +121,7 @@ fn common(object: &Event, cx: &RequestContext<'_>) -> ErrorList {
             ("reason", text(&object.reason), REASON_MAX),
         ];
         for (field, value, max) in limited {
-            if value.is_empty() {
-                errors.push(FieldError::required(&Path::new(field), ""));
-            }
+            validation::require(value, &Path::new(field), &mut errors);
             at_most(field, value, max, &mut errors);
         }
         at_most("message", text(&object.message), NOTE_MAX, &mut errors);

@@ -68,9 +68,7 @@ pub fn create(object: &PersistentVolume) -> ErrorList {
     if policy == "Recycle" && spec.host_path.as_ref().is_some_and(|host| is_root(&host.path)) {
         errors.push(FieldError::forbidden(&path.child("persistentVolumeReclaimPolicy"), "may not be 'recycle' for a hostPath mount of '/'"));
     }
-    if let Some(class) = spec.storage_class_name.as_ref().filter(|c| !c.is_empty()) {
-        validation::texts(names::dns1123_subdomain(class), class, &path.child("storageClassName"), &mut errors);
-    }
+    validation::optional_name(text(&spec.storage_class_name), names::dns1123_subdomain, &path.child("storageClassName"), &mut errors);
     if let Some(mode) = &spec.volume_mode {
         validation::supported(mode, VOLUME_MODES, &path.child("volumeMode"), &mut errors);
     }

@@ -36,9 +36,7 @@ pub fn validate(spec: &PersistentVolumeClaimSpec, path: &Path<'_>, errors: &mut 
     let here = path.child("dataSourceRef");
     reference(&local(source), &here, errors);
     let namespace = text(&source.namespace);
-    if !namespace.is_empty() {
-        validation::texts(names::dns1123_label(namespace), namespace, &here.child("namespace"), errors);
-    }
+    validation::optional_name(namespace, names::dns1123_label, &here.child("namespace"), errors);
     let why = match &spec.data_source {
         Some(_) if !namespace.is_empty() => "may not be specified when dataSourceRef.namespace is specified",
         Some(other) if *other != local(source) => "must match dataSourceRef",
@@ -49,9 +47,7 @@ pub fn validate(spec: &PersistentVolumeClaimSpec, path: &Path<'_>, errors: &mut 
 
 fn reference(source: &TypedLocalObjectReference, path: &Path<'_>, errors: &mut ErrorList) {
     for (field, value) in [("name", &source.name), ("kind", &source.kind)] {
-        if value.is_empty() {
-            errors.push(FieldError::required(&path.child(field), ""));
-        }
+        validation::require(value, &path.child(field), errors);
     }
     let group = text(&source.api_group);
     if !group.is_empty() {

@@ -35,18 +35,12 @@ pub fn spec(spec: &PersistentVolumeClaimSpec, path: &Path<'_>, errors: &mut Erro
         }
         Some(size) => resources::value_is_sound("storage", size, &storage, errors),
     }
-    if let Some(class) = spec.storage_class_name.as_ref().filter(|c| !c.is_empty()) {
-        validation::texts(names::dns1123_subdomain(class), class, &path.child("storageClassName"), errors);
-    }
-    if let Some(mode) = &spec.volume_mode
-        && !VOLUME_MODES.contains(&mode.as_str())
-    {
-        errors.push(FieldError::not_supported(&path.child("volumeMode"), mode, VOLUME_MODES));
+    validation::optional_name(text(&spec.storage_class_name), names::dns1123_subdomain, &path.child("storageClassName"), errors);
+    if let Some(mode) = &spec.volume_mode {
+        validation::supported(mode, VOLUME_MODES, &path.child("volumeMode"), errors);
     }
     data_source::validate(spec, path, errors);
-    if let Some(class) = spec.volume_attributes_class_name.as_ref().filter(|c| !c.is_empty()) {
-        validation::texts(names::dns1123_subdomain(class), class, &path.child("volumeAttributesClassName"), errors);
-    }
+    validation::optional_name(text(&spec.volume_attributes_class_name), names::dns1123_subdomain, &path.child("volumeAttributesClassName"), errors);
 }
 
 pub fn access_modes(modes: &[String], path: &Path<'_>, errors: &mut ErrorList) {
@@ -59,9 +53,7 @@ pub fn access_modes(modes: &[String], path: &Path<'_>, errors: &mut ErrorList) {
 /// Each mode must be known, and `ReadWriteOncePod` excludes the others.
 pub(crate) fn compatible_modes(modes: &[String], path: &Path<'_>, errors: &mut ErrorList) {
     for mode in modes {
-        if !ACCESS_MODES.contains(&mode.as_str()) {
-            errors.push(FieldError::not_supported(path, mode, ACCESS_MODES));
-        }
+        validation::supported(mode, ACCESS_MODES, path, errors);
     }
     let alone = modes.iter().any(|m| m == "ReadWriteOncePod");
     if alone && modes.iter().any(|m| m != "ReadWriteOncePod" && ACCESS_MODES.contains(&m.as_str())) {

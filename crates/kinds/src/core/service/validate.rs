@@ -103,11 +103,7 @@ fn by_type(spec: &ServiceSpec, path: &Path<'_>, errors: &mut ErrorList) {
             unset("ipFamilyPolicy", spec.ip_family_policy.is_some());
             let name = text(&spec.external_name);
             let bare = name.strip_suffix('.').unwrap_or(name);
-            if bare.is_empty() {
-                errors.push(FieldError::required(&path.child("externalName"), ""));
-            } else {
-                validation::texts(names::dns1123_subdomain(bare), bare, &path.child("externalName"), errors);
-            }
+            validation::required_name(bare, names::dns1123_subdomain, &path.child("externalName"), errors);
         }
         _ => {}
     }
@@ -181,9 +177,7 @@ fn cluster_ips(spec: &ServiceSpec, path: &Path<'_>, errors: &mut ErrorList) {
     let families = items(&spec.ip_families);
     let families_path = path.child("ipFamilies");
     for (at, family) in families.iter().enumerate() {
-        if !matches!(family.as_str(), "IPv4" | "IPv6") {
-            errors.push(FieldError::not_supported(&families_path.index(at), family, &["IPv4", "IPv6"]));
-        }
+        validation::supported(family, &["IPv4", "IPv6"], &families_path.index(at), errors);
         if families[..at].contains(family) {
             errors.push(FieldError::duplicate(&families_path.index(at), family));
         }

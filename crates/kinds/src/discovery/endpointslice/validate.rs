@@ -118,9 +118,7 @@ fn address(value: &str, type_: &str, minor: Minor, list: &Path<'_>, index: usize
 
 fn port<'a>(port: &'a EndpointPort, taken: &mut Vec<&'a str>, path: &Path<'_>, errors: &mut ErrorList) {
     let name = text(&port.name);
-    if !name.is_empty() {
-        validation::texts(names::dns1123_label(name), name, &path.child("name"), errors);
-    }
+    validation::optional_name(name, names::dns1123_label, &path.child("name"), errors);
     if taken.contains(&name) {
         errors.push(FieldError::duplicate(&path.child("name"), name));
     } else {

@@ -14,6 +14,7 @@ use crate::domain_names::prefixed_path;
 use crate::fleet::api_key::MAX_NAME;
 use crate::fleet::role::validate_patterns;
 use crate::kind::Verdict;
+use crate::validation::{at_most, require};
 
 /// Prefixes of the names that Kubernetes and the service give out.
 const RESERVED: [&str; 4] = ["system", "wheelhouse", "tenant", "key"];
@@ -153,9 +154,7 @@ fn validate_provider(provider: &Provider, path: &Path<'_>, errors: &mut ErrorLis
 }
 
 fn issuer(issuer: &Issuer, path: &Path<'_>, errors: &mut ErrorList) {
-    if issuer.url.is_empty() {
-        errors.push(FieldError::required(&path.child("url"), ""));
-    }
+    require(&issuer.url, &path.child("url"), errors);
     for (name, text) in [("url", &issuer.url), ("discoveryURL", &issuer.discovery_url)] {
         if text.contains(|letter: char| letter.is_whitespace() || letter.is_control()) {
             errors.push(FieldError::invalid(&path.child(name), text, "must not contain blanks or control characters"));
@@ -226,9 +225,7 @@ fn mappings(provider: &Provider, path: &Path<'_>, errors: &mut ErrorList) {
         if !mapping.key.is_empty() {
             extra_key(&mapping.key, &at.child("key"), errors);
         }
-        if mapping.value_expression.is_empty() {
-            errors.push(FieldError::required(&at.child("valueExpression"), ""));
-        }
+        require(&mapping.value_expression, &at.child("valueExpression"), errors);
     }
 }
 
@@ -277,11 +274,4 @@ fn distinct<'a>(values: impl ExactSizeIterator<Item = &'a String>, path: &Path<'
             errors.push(FieldError::duplicate(&at, value));
         }
     }
-}
-
-fn at_most(count: usize, max: usize, path: &Path<'_>, errors: &mut ErrorList) -> bool {
-    if count > max {
-        errors.push(FieldError::too_many(path, count, max));
-    }
-    count <= max
 }

@@ -19,6 +19,7 @@ use super::{GROUP, VERSION, info, schema as shapes};
 use crate::kind::{Column, KindInfo, RequestContext, TypedKind, Verdict};
 use crate::table;
 use crate::time::timestamp;
+use crate::validation;
 
 pub type ApiKey = Object<ApiKeySpec, NoStatus>;
 
@@ -209,9 +210,7 @@ fn validate_rights(key: &ApiKey, path: &Path<'_>, verdict: &mut Verdict) {
     if !key.is_login() && !spec.groups.is_empty() {
         errors.push(FieldError::required(&path.child("user"), "only a login has groups"));
     }
-    if spec.groups.len() > MAX_GROUPS {
-        errors.push(FieldError::too_many(&path.child("groups"), spec.groups.len(), MAX_GROUPS));
-    }
+    validation::at_most(spec.groups.len(), MAX_GROUPS, &path.child("groups"), errors);
     let mut names = [("user", &spec.user), ("createdBy", &spec.created_by)].into_iter().chain(spec.groups.iter().map(|group| ("groups", group)));
     if let Some((field, _)) = names.find(|(_, name)| name.len() > MAX_NAME) {
         errors.push(FieldError::too_long(&path.child(field), MAX_NAME));

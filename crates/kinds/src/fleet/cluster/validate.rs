@@ -10,6 +10,7 @@ use super::{Cluster, DEFAULT_DNS, Network};
 use crate::fleet::annotations::DEVELOPMENT;
 use crate::fleet::limits::Limits;
 use crate::kind::Verdict;
+use crate::validation;
 
 /// Members may outnumber the replicas while one set replaces another.
 const MAX_MEMBERS: usize = 10;
@@ -110,9 +111,7 @@ fn storage_quota(cluster: &Cluster, path: &Path<'_>, verdict: &mut Verdict) {
 fn members(cluster: &Cluster, spec: &Path<'_>, verdict: &mut Verdict) {
     let path = spec.child("members");
     let given = &cluster.spec.members;
-    if given.len() > MAX_MEMBERS {
-        verdict.errors.push(FieldError::too_many(&path, given.len(), MAX_MEMBERS));
-    }
+    validation::at_most(given.len(), MAX_MEMBERS, &path, &mut verdict.errors);
     let (mut ids, mut hosts) = (BTreeSet::new(), BTreeSet::new());
     for (i, member) in given.iter().enumerate() {
         let at = path.index(i);

@@ -23,6 +23,7 @@ use super::object::{Object, resource};
 use super::{GROUP, SYSTEM_NAMESPACE, VERSION, info, schema as shapes, tenant_of_namespace};
 use crate::kind::{Column, KindInfo, RequestContext, TypedKind, Verdict};
 use crate::table;
+use crate::validation;
 
 pub type ControlPlaneReplica = Object<ReplicaSpec, ReplicaStatus>;
 
@@ -349,9 +350,7 @@ fn validate(replica: &ControlPlaneReplica) -> Verdict {
     }
     let cluster_ref = spec.child("clusterRef");
     for (name, value) in [("namespace", &replica.spec.cluster_ref.namespace), ("name", &replica.spec.cluster_ref.name)] {
-        if value.is_empty() {
-            verdict.errors.push(FieldError::required(&cluster_ref.child(name), ""));
-        }
+        validation::require(value, &cluster_ref.child(name), &mut verdict.errors);
     }
     verdict
 }

@@ -33,9 +33,7 @@ pub(super) fn group(group: &NodeGroup) -> Verdict {
     name(group, &mut verdict);
     let spec = &group.spec;
     let path = Path::new("spec");
-    if spec.cluster_ref.is_empty() {
-        verdict.errors.push(FieldError::required(&path.child("clusterRef"), ""));
-    }
+    validation::require(&spec.cluster_ref, &path.child("clusterRef"), &mut verdict.errors);
     let provider = ProviderKind::of(&spec.provider);
     if provider.is_none() {
         verdict.errors.push(FieldError::not_supported(&path.child("provider"), &spec.provider, PROVIDERS));
@@ -139,9 +137,7 @@ fn label_and_taint_bytes(spec: &NodeGroupSpec) -> usize {
 }
 
 fn list(items: &[String], path: &Path<'_>, most: usize, fits: impl Fn(&str) -> bool, why: &str, verdict: &mut Verdict) {
-    if items.len() > most {
-        verdict.errors.push(FieldError::too_many(path, items.len(), most));
-    }
+    validation::at_most(items.len(), most, path, &mut verdict.errors);
     let mut seen = BTreeSet::new();
     for (i, item) in items.iter().enumerate() {
         let at = path.index(i);
@@ -179,9 +175,7 @@ fn local(spec: &NodeGroupSpec, path: &Path<'_>, verdict: &mut Verdict) {
 
 fn nodes(spec: &NodeGroupSpec, path: &Path<'_>, verdict: &mut Verdict) {
     let labels = path.child("labels");
-    if spec.labels.len() > MAX_LABELS {
-        verdict.errors.push(FieldError::too_many(&labels, spec.labels.len(), MAX_LABELS));
-    }
+    validation::at_most(spec.labels.len(), MAX_LABELS, &labels, &mut verdict.errors);
     validation::labels(&Some(spec.labels.clone()), &labels, &mut verdict.errors);
     for key in spec.labels.keys() {
         if let Some(why) = not_for_nodes(key) {
@@ -189,9 +183,7 @@ fn nodes(spec: &NodeGroupSpec, path: &Path<'_>, verdict: &mut Verdict) {
         }
     }
     let path = path.child("taints");
-    if spec.taints.len() > MAX_TAINTS {
-        verdict.errors.push(FieldError::too_many(&path, spec.taints.len(), MAX_TAINTS));
-    }
+    validation::at_most(spec.taints.len(), MAX_TAINTS, &path, &mut verdict.errors);
     taints(&spec.taints, &path, &mut verdict.errors);
 }
 

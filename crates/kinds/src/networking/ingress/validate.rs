@@ -70,9 +70,7 @@ fn spec(object: &Ingress, cx: &RequestContext<'_>, errors: &mut ErrorList) {
         for (at, name) in items(&tls.hosts).iter().enumerate() {
             host(name, &hosts.index(at), errors);
         }
-        if let Some(secret) = tls.secret_name.as_ref().filter(|s| !s.is_empty()) {
-            validation::texts(names::dns1123_subdomain(secret), secret, &path.child("secretName"), errors);
-        }
+        validation::optional_name(text(&tls.secret_name), names::dns1123_subdomain, &path.child("secretName"), errors);
     }
     if let Some(class) = &spec.ingress_class_name {
         validation::texts(names::dns1123_subdomain(class), class, &path.child("ingressClassName"), errors);
@@ -147,11 +145,7 @@ fn backend(backend: &IngressBackend, path: &Path<'_>, errors: &mut ErrorList) {
 
 fn service(service: &IngressServiceBackend, path: &Path<'_>, errors: &mut ErrorList) {
     let here = path.child("service");
-    if service.name.is_empty() {
-        errors.push(FieldError::required(&here.child("name"), ""));
-    } else {
-        validation::texts(names::dns1123_label(&service.name), &service.name, &here.child("name"), errors);
-    }
+    validation::required_name(&service.name, names::dns1123_label, &here.child("name"), errors);
     let port = service.port.clone().unwrap_or_default();
     let (name, number) = (text(&port.name), port.number.unwrap_or_default());
     let here = here.child("port");
@@ -169,10 +163,6 @@ pub fn reference(reference: &TypedLocalObjectReference, path: &Path<'_>, errors:
         validation::texts(names::dns1123_subdomain(group), group, &path.child("apiGroup"), errors);
     }
     for (field, value) in [("kind", &reference.kind), ("name", &reference.name)] {
-        if value.is_empty() {
-            errors.push(FieldError::required(&path.child(field), ""));
-        } else {
-            validation::texts(names::path_segment_name(value), value, &path.child(field), errors);
-        }
+        validation::required_name(value, names::path_segment_name, &path.child(field), errors);
     }
 }

@@ -71,20 +71,12 @@ fn validate(object: &IPAddress, cx: &RequestContext<'_>) -> ErrorList {
 /// The core group is empty, so a group cannot be asked for.
 fn parent(parent: &ParentReference, path: &Path<'_>, errors: &mut ErrorList) {
     let group = text(&parent.group);
-    if !group.is_empty() {
-        validation::texts(names::dns1123_subdomain(group), group, &path.child("group"), errors);
-    }
+    validation::optional_name(group, names::dns1123_subdomain, &path.child("group"), errors);
     for (field, value) in [("resource", parent.resource.as_str()), ("name", parent.name.as_str())] {
-        if value.is_empty() {
-            errors.push(FieldError::required(&path.child(field), ""));
-        } else {
-            validation::texts(names::path_segment_name(value), value, &path.child(field), errors);
-        }
+        validation::required_name(value, names::path_segment_name, &path.child(field), errors);
     }
     let namespace = text(&parent.namespace);
-    if !namespace.is_empty() {
-        validation::texts(names::path_segment_name(namespace), namespace, &path.child("namespace"), errors);
-    }
+    validation::optional_name(namespace, names::path_segment_name, &path.child("namespace"), errors);
 }
 
 fn has_parent(cx: &RequestContext<'_>) -> bool {

@@ -32,9 +32,7 @@ pub fn policy(object: &NetworkPolicy) -> ErrorList {
         return errors;
     }
     for (at, type_) in types.iter().enumerate() {
-        if !matches!(type_.as_str(), "Ingress" | "Egress") {
-            errors.push(FieldError::not_supported(&here.index(at), type_, &["Ingress", "Egress"]));
-        }
+        validation::supported(type_, &["Ingress", "Egress"], &here.index(at), &mut errors);
     }
     errors
 }
@@ -42,10 +40,8 @@ pub fn policy(object: &NetworkPolicy) -> ErrorList {
 fn ports(list: &[NetworkPolicyPort], path: &Path<'_>, errors: &mut ErrorList) {
     for (at, port) in list.iter().enumerate() {
         let path = path.index(at);
-        if let Some(protocol) = &port.protocol
-            && !matches!(protocol.as_str(), "TCP" | "UDP" | "SCTP")
-        {
-            errors.push(FieldError::not_supported(&path.child("protocol"), protocol, &["TCP", "UDP", "SCTP"]));
+        if let Some(protocol) = &port.protocol {
+            validation::supported(protocol, &["TCP", "UDP", "SCTP"], &path.child("protocol"), errors);
         }
         let (number, end) = (path.child("port"), path.child("endPort"));
         match (&port.port, port.end_port) {

@@ -48,11 +48,7 @@ impl TypedKind for RuntimeClassKind {
 
 fn validate(object: &RuntimeClass) -> ErrorList {
     let mut errors = ErrorList::new();
-    if object.handler.is_empty() {
-        errors.push(FieldError::required(&Path::new("handler"), ""));
-    } else {
-        validation::texts(names::dns1123_label(&object.handler), &object.handler, &Path::new("handler"), &mut errors);
-    }
+    validation::required_name(&object.handler, names::dns1123_label, &Path::new("handler"), &mut errors);
     // Kubernetes validates the overhead as a container's limits, and reports it under that name.
     let limits = object.overhead.as_ref().and_then(|overhead| overhead.pod_fixed.clone());
     resources::validate(&ResourceRequirements { limits, ..ResourceRequirements::default() }, &[], &Path::new("overhead"), &mut errors);

@@ -87,9 +87,7 @@ fn validate_status(rule: &DeviceTaintRule) -> ErrorList {
     let status = Path::new("status");
     let path = status.child("conditions");
     conditions::validate(rule.conditions(), &path, &mut errors);
-    if rule.conditions().len() > MAX_CONDITIONS {
-        errors.push(FieldError::too_many(&path, rule.conditions().len(), MAX_CONDITIONS));
-    }
+    validation::at_most(rule.conditions().len(), MAX_CONDITIONS, &path, &mut errors);
     errors
 }
 

@@ -83,9 +83,7 @@ fn device_id(driver: &str, pool: &str, device: &str, share: &Option<String>) -> 
 
 fn consumer(consumer: &ResourceClaimConsumerReference, path: &Path<'_>, errors: &mut ErrorList) {
     for (field, value) in [("resource", &consumer.resource), ("name", &consumer.name), ("uid", &consumer.uid)] {
-        if value.is_empty() {
-            errors.push(FieldError::required(&path.child(field), ""));
-        }
+        validation::require(value, &path.child(field), errors);
     }
 }
 
@@ -135,9 +133,7 @@ fn device(device: &AllocatedDeviceStatus, given: &BTreeSet<String>, path: &Path<
         errors.push(FieldError::invalid(path, BadValue::Text(id), "must be an allocated device in the claim"));
     }
     let conditions = items(&device.conditions).len();
-    if conditions > MAX_CONDITIONS {
-        errors.push(FieldError::too_many(&path.child("conditions"), conditions, MAX_CONDITIONS));
-    }
+    validation::at_most(conditions, MAX_CONDITIONS, &path.child("conditions"), errors);
     crate::conditions::validate(items(&device.conditions), &path.child("conditions"), errors);
     if let Some(data) = device.data.as_ref().filter(|d| !d.0.is_null()) {
         lists::raw(&data.0, MAX_DATA, &path.child("data"), errors);

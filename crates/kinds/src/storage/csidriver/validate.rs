@@ -19,9 +19,7 @@ pub fn create(object: &CSIDriver) -> ErrorList {
     let path = Path::new("spec");
     let spec = &object.spec;
     let policy = text(&spec.fs_group_policy);
-    if !FS_GROUP_POLICIES.contains(&policy) {
-        errors.push(FieldError::not_supported(&path.child("fsGroupPolicy"), policy, FS_GROUP_POLICIES));
-    }
+    validation::supported(policy, FS_GROUP_POLICIES, &path.child("fsGroupPolicy"), &mut errors);
     token_requests(items(&spec.token_requests), &path.child("tokenRequests"), &mut errors);
     for mode in items(&spec.volume_lifecycle_modes).iter().filter(|m| !LIFECYCLE_MODES.contains(&m.as_str())) {
         errors.push(FieldError::not_supported(&path.child("volumeLifecycleModes"), mode, LIFECYCLE_MODES));

@@ -42,9 +42,7 @@ fn driver(driver: &CSINodeDriver, path: &Path<'_>, errors: &mut ErrorList) {
 
 fn topology_keys(keys: &[String], path: &Path<'_>, errors: &mut ErrorList) {
     for (at, key) in keys.iter().enumerate() {
-        if key.is_empty() {
-            errors.push(FieldError::required(path, ""));
-        }
+        validation::require(key, path, errors);
         if keys[..at].contains(key) {
             errors.push(FieldError::duplicate(path, key));
         }

@@ -15,21 +15,15 @@ pub fn spec(new: &StorageVersionMigration, old: Option<&StorageVersionMigration>
     if resource.is_empty() {
         errors.push(FieldError::required(&path.child("resource"), "resource is required to be set"));
     } else {
-        as_one_error(&names::dns1035_label(resource), resource, &path.child("resource"), &mut errors);
+        validation::as_one_error(names::dns1035_label(resource), resource, &path.child("resource"), &mut errors);
     }
     if !group.is_empty() {
-        as_one_error(&names::dns1123_subdomain(group), group, &path.child("group"), &mut errors);
+        validation::as_one_error(names::dns1123_subdomain(group), group, &path.child("group"), &mut errors);
     }
     if old.is_some_and(|old| old.spec != new.spec) {
         errors.push(FieldError::invalid(&spec, json!(new.spec), "field is immutable"));
     }
     errors
-}
-
-fn as_one_error(problems: &[String], value: &str, path: &Path<'_>, errors: &mut ErrorList) {
-    if !problems.is_empty() {
-        errors.push(FieldError::invalid(path, value, problems.join(",")));
-    }
 }
 
 pub fn status(new: &StorageVersionMigration, old: &StorageVersionMigration) -> ErrorList {

@@ -48,9 +48,7 @@ pub fn pod_certificate(source: &PodCertificateProjection, path: &Path<'_>, error
     if let Some(annotations) = &source.user_annotations {
         names::user_annotations(annotations, &path.child("userAnnotations"), errors);
     }
-    if !KEY_TYPES.contains(&source.key_type.as_str()) {
-        errors.push(FieldError::not_supported(&path.child("keyType"), &source.key_type, KEY_TYPES));
-    }
+    validation::supported(&source.key_type, KEY_TYPES, &path.child("keyType"), errors);
     let (least, most) = (names::MIN_EXPIRATION_SECONDS, names::max_expiration_seconds(&source.signer_name));
     if let Some(seconds) = source.max_expiration_seconds.filter(|seconds| !(least..=most).contains(seconds)) {
         let bound = if seconds < least { format!(">= {least}") } else { format!("<= {most}") };

@@ -166,14 +166,8 @@ fn unique<'a>(name: &'a str, taken: &mut BTreeSet<&'a str>, path: &Path<'_>, err
 }
 
 fn common(container: &Common<'_>, around: &Around<'_>, path: &Path<'_>, errors: &mut ErrorList) {
-    if container.name.is_empty() {
-        errors.push(FieldError::required(&path.child("name"), ""));
-    } else {
-        validation::texts(names::dns1123_label(container.name), container.name, &path.child("name"), errors);
-    }
-    if container.image.is_empty() {
-        errors.push(FieldError::required(&path.child("image"), ""));
-    }
+    validation::required_name(container.name, names::dns1123_label, &path.child("name"), errors);
+    validation::require(container.image, &path.child("image"), errors);
     let policies = ["File", "FallbackToLogsOnError"];
     one_of(container.termination_message_policy, &policies, &path.child("terminationMessagePolicy"), errors);
     ports(container.ports, &path.child("ports"), errors);
@@ -200,9 +194,7 @@ fn restart_rules(container: &Container, path: &Path<'_>, errors: &mut ErrorList)
     const MAX_EXIT_CODES: usize = 255;
     let rules = items(&container.restart_policy_rules);
     let here = path.child("restartPolicyRules");
-    if rules.len() > MAX_RULES {
-        errors.push(FieldError::too_many(&here, rules.len(), MAX_RULES));
-    }
+    validation::at_most(rules.len(), MAX_RULES, &here, errors);
     for (at, rule) in rules.iter().enumerate() {
         let path = here.index(at);
         supported(&rule.action, &["Restart", "RestartAllContainers"], &path.child("action"), errors);
@@ -293,15 +285,11 @@ fn volume_mounts(container: &Common<'_>, volumes: &ByName<'_>, path: &Path<'_>, 
     let device_paths: BTreeSet<&String> = container.volume_devices.iter().map(|device| &device.device_path).collect();
     for (at, mount) in container.volume_mounts.iter().enumerate() {
         let here = path.index(at);
-        if mount.name.is_empty() {
-            errors.push(FieldError::required(&here.child("name"), ""));
-        }
+        validation::require(&mount.name, &here.child("name"), errors);
         if !volumes.contains_key(mount.name.as_str()) {
             errors.push(FieldError::not_found(&here.child("name"), &mount.name));
         }
-        if mount.mount_path.is_empty() {
-            errors.push(FieldError::required(&here.child("mountPath"), ""));
-        }
+        validation::require(&mount.mount_path, &here.child("mountPath"), errors);
         if taken.contains(&mount.mount_path.as_str()) {
             errors.push(FieldError::invalid(&here.child("mountPath"), &mount.mount_path, "must be unique"));
         }
@@ -328,9 +316,7 @@ fn volume_mounts(container: &Common<'_>, volumes: &ByName<'_>, path: &Path<'_>, 
         if let Some(propagation) = &mount.mount_propagation {
             let here = path.child("mountPropagation");
             let allowed = ["Bidirectional", "HostToContainer", "None"];
-            if !allowed.contains(&propagation.as_str()) {
-                errors.push(FieldError::not_supported(&here, propagation, &allowed));
-            }
+            supported(propagation, &allowed, &here, errors);
             let privileged = container.security_context.is_some_and(|c| c.privileged == Some(true));
             if propagation == "Bidirectional" && !privileged {
                 errors.push(FieldError::forbidden(&here, "Bidirectional mount propagation is available only to privileged containers"));
@@ -364,9 +350,7 @@ fn volume_devices(container: &Common<'_>, volumes: &ByName<'_>, path: &Path<'_>,
     for (at, device) in container.volume_devices.iter().enumerate() {
         let path = path.index(at);
         let (name, device_path) = (device.name.as_str(), device.device_path.as_str());
-        if name.is_empty() {
-            errors.push(FieldError::required(&path.child("name"), ""));
-        }
+        validation::require(name, &path.child("name"), errors);
         if taken_names.contains(&name) {
             errors.push(FieldError::invalid(&path.child("name"), name, "must be unique"));
         }
@@ -378,9 +362,7 @@ fn volume_devices(container: &Common<'_>, volumes: &ByName<'_>, path: &Path<'_>,
             }
             Some(_) => {}
         }
-        if device_path.is_empty() {
-            errors.push(FieldError::required(&path.child("devicePath"), ""));
-        }
+        validation::require(device_path, &path.child("devicePath"), errors);
         if taken_paths.contains(&device_path) {
             errors.push(FieldError::invalid(&path.child("devicePath"), device_path, "must be unique"));
         }

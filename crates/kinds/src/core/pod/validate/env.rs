@@ -46,11 +46,7 @@ const RESOURCES: &[&str] =
 pub fn validate(variables: &[EnvVar], path: &Path<'_>, errors: &mut ErrorList) {
     for (at, variable) in variables.iter().enumerate() {
         let path = path.index(at);
-        if variable.name.is_empty() {
-            errors.push(FieldError::required(&path.child("name"), ""));
-        } else {
-            validation::texts(names::relaxed_env_var_name(&variable.name), &variable.name, &path.child("name"), errors);
-        }
+        validation::required_name(&variable.name, names::relaxed_env_var_name, &path.child("name"), errors);
         if let Some(source) = &variable.value_from {
             value_from(source, text(&variable.value), &path.child("valueFrom"), errors);
         }
@@ -79,9 +75,7 @@ fn value_from(source: &EnvVarSource, value: &str, path: &Path<'_>, errors: &mut 
         count += 1;
         let path = path.child("fileKeyRef");
         for (field, value) in [("key", &file.key), ("volumeName", &file.volume_name), ("path", &file.path)] {
-            if value.is_empty() {
-                errors.push(FieldError::required(&path.child(field), ""));
-            }
+            validation::require(value, &path.child(field), errors);
         }
         optional_name(&file.key, names::relaxed_env_var_name, &path.child("key"), errors);
         optional_name(&file.volume_name, names::dns1123_label, &path.child("volumeName"), errors);
@@ -98,11 +92,7 @@ fn value_from(source: &EnvVarSource, value: &str, path: &Path<'_>, errors: &mut 
 
 fn key_selector(name: &str, key: &str, path: &Path<'_>, errors: &mut ErrorList) {
     validation::texts(names::dns1123_subdomain(name), name, &path.child("name"), errors);
-    if key.is_empty() {
-        errors.push(FieldError::required(&path.child("key"), ""));
-    } else {
-        validation::config_map_key(key, &path.child("key"), errors);
-    }
+    validation::required_name(key, names::config_map_key, &path.child("key"), errors);
 }
 
 pub fn field_selector(field: &ObjectFieldSelector, allowed: &[&str], path: &Path<'_>, errors: &mut ErrorList) {
@@ -172,9 +162,7 @@ pub fn from(sources: &[EnvFromSource], path: &Path<'_>, errors: &mut ErrorList) 
     for (at, source) in sources.iter().enumerate() {
         let here = path.index(at);
         let prefix = text(&source.prefix);
-        if !prefix.is_empty() {
-            validation::texts(names::relaxed_env_var_name(prefix), prefix, &here.child("prefix"), errors);
-        }
+        optional_name(prefix, names::relaxed_env_var_name, &here.child("prefix"), errors);
         let named = [
             ("configMapRef", source.config_map_ref.as_ref().map(|r| r.name.as_str())),
             ("secretRef", source.secret_ref.as_ref().map(|r| r.name.as_str())),
@@ -183,10 +171,12 @@ pub fn from(sources: &[EnvFromSource], path: &Path<'_>, errors: &mut ErrorList) 
         for (field, name) in named {
             let Some(name) = name else { continue };
             count += 1;
-            if name.is_empty() {
-                errors.push(FieldError::required(&here.child(field).child("name"), ""));
-            }
-            optional_name(name, |name| names::dns1123_subdomain(&names::mask_trailing_dash(name)), &here.child(field).child("name"), errors);
+            validation::required_name(
+                name,
+                |name| names::dns1123_subdomain(&names::mask_trailing_dash(name)),
+                &here.child(field).child("name"),
+                errors,
+            );
         }
         match count {
             0 => errors.push(FieldError::invalid(path, "", "must specify one of: `configMapRef` or `secretRef`")),

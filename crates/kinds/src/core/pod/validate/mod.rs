@@ -25,6 +25,7 @@ use wheelhouse_meta::validation as names;
 
 use super::{annotations, pod_resources};
 use crate::prelude::*;
+use crate::validation::optional_name;
 pub(crate) use crate::validation::supported;
 
 /// Linux's `PATH_MAX` without the terminating zero.
@@ -201,11 +202,5 @@ pub fn one_of(value: &str, allowed: &[&str], path: &Path<'_>, errors: &mut Error
         errors.push(FieldError::required(path, ""));
     } else if !allowed.contains(&value) {
         errors.push(FieldError::not_supported(path, value, allowed));
-    }
-}
-
-fn optional_name(value: &str, check: fn(&str) -> Vec<String>, path: &Path<'_>, errors: &mut ErrorList) {
-    if !value.is_empty() {
-        validation::texts(check(value), value, path, errors);
     }
 }

@@ -108,14 +108,10 @@ fn handler(handler: &Handler<'_>, path: &Path<'_>, errors: &mut ErrorList) {
 }
 
 fn http_get(http: &HTTPGetAction, path: &Path<'_>, errors: &mut ErrorList) {
-    if text(&http.path).is_empty() {
-        errors.push(FieldError::required(&path.child("path"), ""));
-    }
+    validation::require(text(&http.path), &path.child("path"), errors);
     port(&http.port, &path.child("port"), errors);
     let scheme = text(&http.scheme);
-    if !matches!(scheme, "HTTP" | "HTTPS") {
-        errors.push(FieldError::not_supported(&path.child("scheme"), scheme, &["HTTP", "HTTPS"]));
-    }
+    validation::supported(scheme, &["HTTP", "HTTPS"], &path.child("scheme"), errors);
     for header in items(&http.http_headers) {
         validation::texts(names::http_header_name(&header.name), &header.name, &path.child("httpHeaders"), errors);
     }

@@ -168,9 +168,7 @@ pub fn topology_spread(list: &[TopologySpreadConstraint], path: &Path<'_>, error
             errors.push(FieldError::required(&path.child("topologyKey"), "can not be empty"));
         }
         let action = constraint.when_unsatisfiable.as_str();
-        if !matches!(action, "DoNotSchedule" | "ScheduleAnyway") {
-            errors.push(FieldError::not_supported(&path.child("whenUnsatisfiable"), action, &["DoNotSchedule", "ScheduleAnyway"]));
-        }
+        validation::supported(action, &["DoNotSchedule", "ScheduleAnyway"], &path.child("whenUnsatisfiable"), errors);
         if last_use.get(&(&constraint.topology_key, action)) != Some(&at) {
             let pair = format!("{{{}, {action}}}", constraint.topology_key);
             errors.push(FieldError::duplicate(&path.child("{topologyKey, whenUnsatisfiable}"), pair));
@@ -186,10 +184,8 @@ pub fn topology_spread(list: &[TopologySpreadConstraint], path: &Path<'_>, error
             }
         }
         for (field, policy) in [("nodeAffinityPolicy", &constraint.node_affinity_policy), ("nodeTaintsPolicy", &constraint.node_taints_policy)] {
-            if let Some(policy) = policy
-                && !matches!(policy.as_str(), "Honor" | "Ignore")
-            {
-                errors.push(FieldError::not_supported(&path.child(field), policy, &["Honor", "Ignore"]));
+            if let Some(policy) = policy {
+                validation::supported(policy, &["Honor", "Ignore"], &path.child(field), errors);
             }
         }
         label_keys::validate(items(&constraint.match_label_keys), &[], constraint.label_selector.as_ref(), &path, errors);

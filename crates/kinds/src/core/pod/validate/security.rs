@@ -17,10 +17,8 @@ fn id(value: Option<i64>, path: &Path<'_>, errors: &mut ErrorList) {
 pub fn container(context: &SecurityContext, path: &Path<'_>, errors: &mut ErrorList) {
     id(context.run_as_user, &path.child("runAsUser"), errors);
     id(context.run_as_group, &path.child("runAsGroup"), errors);
-    if let Some(mount) = &context.proc_mount
-        && !matches!(mount.as_str(), "Default" | "Unmasked")
-    {
-        errors.push(FieldError::not_supported(&path.child("procMount"), mount, &["Default", "Unmasked"]));
+    if let Some(mount) = &context.proc_mount {
+        supported(mount, &["Default", "Unmasked"], &path.child("procMount"), errors);
     }
     seccomp(context.seccomp_profile.as_ref(), &path.child("seccompProfile"), errors);
     if context.allow_privilege_escalation == Some(false) {

@@ -10,6 +10,7 @@ use super::env;
 use super::{certificates, optional_name, quantity, volume_plugins};
 use crate::core::pod::template;
 use crate::prelude::*;
+use crate::validation::require;
 
 /// The sound volumes by name; mounts may refer to these only.
 pub type ByName<'a> = BTreeMap<&'a str, &'a Volume>;
@@ -65,11 +66,7 @@ pub fn validate<'a>(volumes: &'a [Volume], metadata: Option<&ObjectMeta>, path: 
         let name = path.child("name");
         let mut own = ErrorList::new();
         source(volume, metadata, &path, &mut own);
-        if volume.name.is_empty() {
-            own.push(FieldError::required(&name, ""));
-        } else {
-            validation::texts(names::dns1123_label(&volume.name), &volume.name, &name, &mut own);
-        }
+        validation::required_name(&volume.name, names::dns1123_label, &name, &mut own);
         if sound.contains_key(volume.name.as_str()) {
             own.push(FieldError::duplicate(&name, &volume.name));
         }
@@ -85,12 +82,6 @@ pub fn validate<'a>(volumes: &'a [Volume], metadata: Option<&ObjectMeta>, path: 
         }
     }
     sound
-}
-
-fn require(value: &str, path: &Path<'_>, errors: &mut ErrorList) {
-    if value.is_empty() {
-        errors.push(FieldError::required(path, ""));
-    }
 }
 
 fn source(volume: &Volume, metadata: Option<&ObjectMeta>, path: &Path<'_>, errors: &mut ErrorList) {
