@@ -53,17 +53,18 @@ pub fn replicated_template(pods: &PodTemplateSpec, selector: &LabelSelector, cx:
         template::mismatch(&labels, path, errors);
     }
     template::validate(pods, path, errors);
-    always_restarted(pods, path, errors);
-    if pods.spec.as_ref().is_some_and(|s| s.active_deadline_seconds.is_some()) {
-        let why = "activeDeadlineSeconds in ReplicaSet is not Supported";
-        errors.push(FieldError::forbidden(&path.child("spec").child("activeDeadlineSeconds"), why));
-    }
+    long_running(pods, "ReplicaSet", path, errors);
 }
 
-pub fn always_restarted(pods: &PodTemplateSpec, path: &Path<'_>, errors: &mut ErrorList) {
+/// The pods of `kind` must always restart, and cannot have a deadline.
+pub fn long_running(pods: &PodTemplateSpec, kind: &str, path: &Path<'_>, errors: &mut ErrorList) {
     let policy = pods.spec.as_ref().map(|s| text(&s.restart_policy)).unwrap_or_default();
     if policy != "Always" {
         errors.push(FieldError::not_supported(&path.child("spec").child("restartPolicy"), policy, &["Always"]));
+    }
+    if pods.spec.as_ref().is_some_and(|s| s.active_deadline_seconds.is_some()) {
+        let why = format!("activeDeadlineSeconds in {kind} is not Supported");
+        errors.push(FieldError::forbidden(&path.child("spec").child("activeDeadlineSeconds"), why));
     }
 }
 
@@ -102,6 +103,14 @@ pub(crate) fn collision_count(new: Option<i32>, old: Option<i32>, errors: &mut E
     validation::nonnegative(&[("collisionCount", new)], &path, errors);
     if new < old {
         errors.push(FieldError::invalid(&path.child("collisionCount"), new.unwrap_or(0), "cannot be decremented"));
+    }
+}
+
+/// Zero, or no number at all.
+pub fn is_zero(value: &IntOrString) -> bool {
+    match value {
+        IntOrString::Int(number) => *number == 0,
+        IntOrString::String(text) => validation::percent_of(value).or_else(|| text.parse().ok()).unwrap_or_default() == 0,
     }
 }
 

@@ -23,11 +23,7 @@ pub fn create(object: &DaemonSet, cx: &RequestContext<'_>) -> ErrorList {
         errors.push(FieldError::invalid(&path.child("selector"), shown, "empty selector is invalid for daemonset"));
     }
     template::validate(&spec.template, &here, &mut errors);
-    workload::always_restarted(&spec.template, &here, &mut errors);
-    if spec.template.spec.as_ref().is_some_and(|s| s.active_deadline_seconds.is_some()) {
-        let why = "activeDeadlineSeconds in DaemonSet is not Supported";
-        errors.push(FieldError::forbidden(&here.child("spec").child("activeDeadlineSeconds"), why));
-    }
+    workload::long_running(&spec.template, "DaemonSet", &here, &mut errors);
     strategy(&spec.update_strategy.clone().unwrap_or_default(), &path.child("updateStrategy"), &mut errors);
     let counts = [("minReadySeconds", spec.min_ready_seconds), ("revisionHistoryLimit", spec.revision_history_limit)];
     validation::nonnegative(&counts, &path, &mut errors);
@@ -56,15 +52,11 @@ fn rolling_update(rolling: &RollingUpdateDaemonSet, path: &Path<'_>, errors: &mu
     validation::count_or_percent(surge, &surge_path, errors);
     validation::at_most_all(unavailable, &unavailable_path, errors);
     validation::at_most_all(surge, &surge_path, errors);
-    let some = |value: &IntOrString| match value {
-        IntOrString::Int(number) => *number != 0,
-        IntOrString::String(text) => validation::percent_of(value).or_else(|| text.parse().ok()).unwrap_or_default() != 0,
-    };
-    match (some(unavailable), some(surge)) {
-        (true, true) => {
+    match (workload::is_zero(unavailable), workload::is_zero(surge)) {
+        (false, false) => {
             errors.push(FieldError::invalid(&surge_path, validation::shown(surge), "may not be set when maxUnavailable is non-zero"));
         }
-        (false, false) => errors.push(FieldError::required(&unavailable_path, "cannot be 0 when maxSurge is 0")),
+        (true, true) => errors.push(FieldError::required(&unavailable_path, "cannot be 0 when maxSurge is 0")),
         _ => {}
     }
 }

@@ -51,18 +51,10 @@ fn rolling_update(update: &RollingUpdateDeployment, path: &Path<'_>, errors: &mu
     let unavailable_path = path.child("maxUnavailable");
     validation::count_or_percent(unavailable, &unavailable_path, errors);
     validation::count_or_percent(surge, &path.child("maxSurge"), errors);
-    if is_zero(unavailable) && is_zero(surge) {
+    if workload::is_zero(unavailable) && workload::is_zero(surge) {
         errors.push(FieldError::invalid(&unavailable_path, validation::shown(unavailable), "may not be 0 when `maxSurge` is 0"));
     }
     validation::at_most_all(unavailable, &unavailable_path, errors);
-}
-
-/// Zero, or no number at all.
-fn is_zero(value: &IntOrString) -> bool {
-    match value {
-        IntOrString::Int(number) => *number == 0,
-        IntOrString::String(text) => validation::percent_of(value).or_else(|| text.parse().ok()).unwrap_or_default() == 0,
-    }
 }
 
 pub fn update(new: &Deployment, old: &Deployment, cx: &RequestContext<'_>) -> ErrorList {

@@ -1,6 +1,6 @@
 //! ReplicaSet: a number of interchangeable pods of one template. Most belong to a Deployment, one for each of its revisions.
 
-mod columns;
+pub(crate) mod columns;
 mod validate;
 
 pub mod reconcile;

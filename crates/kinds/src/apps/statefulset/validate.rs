@@ -52,11 +52,7 @@ fn spec(spec: &StatefulSetSpec, cx: &RequestContext<'_>, path: &Path<'_>, errors
         }
         template::validate(&with_claims(spec), &here, errors);
     }
-    workload::always_restarted(&spec.template, &here, errors);
-    if spec.template.spec.as_ref().is_some_and(|s| s.active_deadline_seconds.is_some()) {
-        let why = "activeDeadlineSeconds in StatefulSet is not Supported";
-        errors.push(FieldError::forbidden(&here.child("spec").child("activeDeadlineSeconds"), why));
-    }
+    workload::long_running(&spec.template, "StatefulSet", &here, errors);
 }
 
 /// The template as its pods will have it: each claim is a volume of the same name.

@@ -5,17 +5,6 @@ use k8s_openapi::api::core::v1::ReplicationController;
 use crate::apps::workload;
 use crate::prelude::*;
 
-pub const COLUMNS: &[Column] = &[
-    table::NAME,
-    table::integer("Desired", "Desired number of pods."),
-    table::integer("Current", "Current number of pods."),
-    table::integer("Ready", "Number of ready pods."),
-    table::AGE,
-    workload::CONTAINERS,
-    workload::IMAGES,
-    workload::SELECTOR_COLUMN,
-];
-
 pub fn row(object: &ReplicationController, now: Timestamp) -> Vec<Value> {
     let status = object.status.clone().unwrap_or_default();
     let spec = object.spec.as_ref();

@@ -67,7 +67,7 @@ impl TypedKind for ReplicationControllerKind {
         }
     }
 
-    const COLUMNS: &'static [Column] = columns::COLUMNS;
+    const COLUMNS: &'static [Column] = crate::apps::replicaset::columns::COLUMNS;
 
     fn row(object: &ReplicationController, now: Timestamp) -> Vec<Value> {
         columns::row(object, now)

@@ -28,11 +28,7 @@ pub fn controller(object: &ReplicationController) -> ErrorList {
         template::mismatch(&labels, &here, &mut errors);
     }
     template::validate(pods, &here, &mut errors);
-    workload::always_restarted(pods, &here, &mut errors);
-    if pods.spec.as_ref().is_some_and(|s| s.active_deadline_seconds.is_some()) {
-        let why = "activeDeadlineSeconds in ReplicationController is not Supported";
-        errors.push(FieldError::forbidden(&here.child("spec").child("activeDeadlineSeconds"), why));
-    }
+    workload::long_running(pods, "ReplicationController", &here, &mut errors);
     errors
 }
 
