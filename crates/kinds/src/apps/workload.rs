@@ -142,10 +142,7 @@ pub fn containers_and_images(template: Option<&PodTemplateSpec>) -> (Value, Valu
 
 pub fn selector_cell(selector: Option<&LabelSelector>) -> Value {
     match selector.map(matcher) {
-        Some(Some(matcher)) => match matcher.to_string() {
-            shown if shown.is_empty() => "<none>".into(),
-            shown => shown.into(),
-        },
+        Some(Some(matcher)) => table::or_none(&matcher.to_string()),
         Some(None) => "<error>".into(),
         None => "<none>".into(),
     }

@@ -1,5 +1,7 @@
 //! What table columns share: the two columns that nearly every kind has, and ages as `kubectl` prints them.
 
+use std::collections::BTreeMap;
+
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, Time};
 use serde_json::Value;
 use wheelhouse_base::Timestamp;
@@ -47,6 +49,17 @@ pub fn some_of(all: &[String], shown: usize) -> String {
     format!("{} + {} more...", all[..shown].join(","), all.len() - shown)
 }
 
+/// The cell of a string, which is `<none>` if it is empty.
+pub(crate) fn or_none(value: &str) -> Value {
+    Value::from(if value.is_empty() { "<none>" } else { value })
+}
+
+/// The cell of labels or a similar map: `a=1,b=2`, or `<none>`.
+pub(crate) fn pairs(map: Option<&BTreeMap<String, String>>) -> Value {
+    let pairs: Vec<String> = map.into_iter().flatten().map(|(key, value)| format!("{key}={value}")).collect();
+    or_none(&pairs.join(","))
+}
+
 /// The age cell.
 pub fn age(metadata: &ObjectMeta, now: Timestamp) -> Value {
     since(metadata.creation_timestamp.as_ref(), now).into()
@@ -64,25 +77,7 @@ pub fn since(time: Option<&Time>, now: Timestamp) -> String {
 
 /// A length of time in microseconds, shortened the more the longer it is: `5s`, `3m20s`, `5h`, `2d4h`, `400d`, `3y20d`.
 pub fn duration(micros: i64) -> String {
-    let seconds = micros / 1_000_000;
-    let (minutes, hours) = (seconds / 60, seconds / 3600);
-    let two = |large: i64, unit: &str, small: i64, part: &str| {
-        if small == 0 { format!("{large}{unit}") } else { format!("{large}{unit}{small}{part}") }
-    };
-    // Clocks differ a little, so that something may seem to lie up to two seconds in the future.
-    match seconds {
-        ..-1 => "<invalid>".to_owned(),
-        -1 => "0s".to_owned(),
-        0..120 => format!("{seconds}s"),
-        120..600 => two(minutes, "m", seconds % 60, "s"),
-        600..10_800 => format!("{minutes}m"),
-        10_800..28_800 => two(hours, "h", minutes % 60, "m"),
-        28_800..172_800 => format!("{hours}h"),
-        172_800..691_200 => two(hours / 24, "d", hours % 24, "h"),
-        691_200..63_072_000 => format!("{}d", hours / 24),
-        63_072_000..252_288_000 => two(hours / 24 / 365, "y", (hours / 24) % 365, "d"),
-        _ => format!("{}y", hours / 24 / 365),
-    }
+    wheelhouse_meta::duration::human_duration(micros / 1_000_000)
 }
 
 #[cfg(test)]

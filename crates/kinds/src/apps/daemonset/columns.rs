@@ -23,7 +23,6 @@ pub fn row(object: &DaemonSet, now: Timestamp) -> Vec<Value> {
     let status = object.status.clone().unwrap_or_default();
     let spec = object.spec.as_ref();
     let pods = spec.and_then(|s| s.template.spec.as_ref());
-    let nodes: Vec<String> = pods.and_then(|p| p.node_selector.as_ref()).into_iter().flatten().map(|(k, v)| format!("{k}={v}")).collect();
     let (containers, images) = workload::containers_and_images(spec.map(|s| &s.template));
     vec![
         table::name(&object.metadata),
@@ -32,7 +31,7 @@ pub fn row(object: &DaemonSet, now: Timestamp) -> Vec<Value> {
         status.number_ready.into(),
         status.updated_number_scheduled.unwrap_or_default().into(),
         status.number_available.unwrap_or_default().into(),
-        if nodes.is_empty() { "<none>".into() } else { nodes.join(",").into() },
+        table::pairs(pods.and_then(|p| p.node_selector.as_ref())),
         table::age(&object.metadata, now),
         containers,
         images,

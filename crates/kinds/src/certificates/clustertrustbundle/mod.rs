@@ -39,8 +39,7 @@ impl TypedKind for ClusterTrustBundleKind {
     const COLUMNS: &'static [Column] = &[table::NAME, table::text("SignerName", "The signer that the certificates belong to, if any.")];
 
     fn row(object: &ClusterTrustBundle, _: Timestamp) -> Vec<Value> {
-        let signer = text(&object.spec.signer_name);
-        vec![table::name(&object.metadata), if signer.is_empty() { "<none>".into() } else { signer.into() }]
+        vec![table::name(&object.metadata), table::or_none(text(&object.spec.signer_name))]
     }
 
     const SELECTABLE: &'static [&'static str] = &["spec.signerName"];

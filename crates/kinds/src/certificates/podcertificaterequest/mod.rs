@@ -68,7 +68,6 @@ impl TypedKind for PodCertificateRequestKind {
 
     fn row(object: &PodCertificateRequest, _: Timestamp) -> Vec<Value> {
         let spec = &object.spec;
-        let annotations: Vec<String> = spec.unverified_user_annotations.iter().flatten().map(|(key, value)| format!("{key}={value}")).collect();
         vec![
             table::name(&object.metadata),
             spec.pod_name.as_str().into(),
@@ -76,7 +75,7 @@ impl TypedKind for PodCertificateRequestKind {
             spec.node_name.as_str().into(),
             spec.signer_name.as_str().into(),
             object.outcome().map_or("Pending", |condition| condition.type_.as_str()).into(),
-            if annotations.is_empty() { "<none>".into() } else { annotations.join(",").into() },
+            table::pairs(spec.unverified_user_annotations.as_ref()),
         ]
     }
 

@@ -32,7 +32,6 @@ pub fn row(pod: &Pod, now: Timestamp) -> Vec<Value> {
     let status = pod.status.as_ref().unwrap_or(&default);
     let summary = Summary::of(pod, status);
     let spec = pod.spec.as_ref();
-    let or_none = |value: &str| -> Value { if value.is_empty() { "<none>".into() } else { value.into() } };
     let restarts = match summary.last_restart {
         Some(time) if summary.restarts != 0 => format!("{} ({} ago)", summary.restarts, table::since(Some(time), now)),
         _ => summary.restarts.to_string(),
@@ -43,10 +42,10 @@ pub fn row(pod: &Pod, now: Timestamp) -> Vec<Value> {
         summary.reason.into(),
         restarts.into(),
         table::age(&pod.metadata, now),
-        or_none(items(&status.pod_ips).first().map(|ip| ip.ip.as_str()).unwrap_or_default()),
-        or_none(spec.map(|s| text(&s.node_name)).unwrap_or_default()),
-        or_none(text(&status.nominated_node_name)),
-        or_none(&readiness_gates(pod, status)),
+        table::or_none(items(&status.pod_ips).first().map(|ip| ip.ip.as_str()).unwrap_or_default()),
+        table::or_none(spec.map(|s| text(&s.node_name)).unwrap_or_default()),
+        table::or_none(text(&status.nominated_node_name)),
+        table::or_none(&readiness_gates(pod, status)),
     ]
 }
 

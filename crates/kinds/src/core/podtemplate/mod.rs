@@ -42,9 +42,7 @@ impl TypedKind for PodTemplateKind {
     fn row(object: &PodTemplate, _: Timestamp) -> Vec<Value> {
         let (containers, images) = workload::containers_and_images(object.template.as_ref());
         let labels = object.template.as_ref().and_then(|t| t.metadata.as_ref()).and_then(|m| m.labels.as_ref());
-        let labels: Vec<String> = labels.into_iter().flatten().map(|(k, v)| format!("{k}={v}")).collect();
-        let labels: Value = if labels.is_empty() { "<none>".into() } else { labels.join(",").into() };
-        vec![table::name(&object.metadata), containers, images, labels]
+        vec![table::name(&object.metadata), containers, images, table::pairs(labels)]
     }
 }
 

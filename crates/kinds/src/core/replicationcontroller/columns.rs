@@ -9,7 +9,6 @@ pub fn row(object: &ReplicationController, now: Timestamp) -> Vec<Value> {
     let status = object.status.clone().unwrap_or_default();
     let spec = object.spec.as_ref();
     let (containers, images) = workload::containers_and_images(spec.and_then(|s| s.template.as_ref()));
-    let selector: Vec<String> = spec.and_then(|s| s.selector.as_ref()).into_iter().flatten().map(|(k, v)| format!("{k}={v}")).collect();
     vec![
         table::name(&object.metadata),
         spec.and_then(|s| s.replicas).unwrap_or_default().into(),
@@ -18,6 +17,6 @@ pub fn row(object: &ReplicationController, now: Timestamp) -> Vec<Value> {
         table::age(&object.metadata, now),
         containers,
         images,
-        if selector.is_empty() { "<none>".into() } else { selector.join(",").into() },
+        table::pairs(spec.and_then(|s| s.selector.as_ref())),
     ]
 }

@@ -16,17 +16,15 @@ pub const COLUMNS: &[Column] = &[
 
 pub fn row(object: &Service, now: Timestamp) -> Vec<Value> {
     let spec = object.spec.clone().unwrap_or_default();
-    let or_none = |value: String| -> Value { if value.is_empty() { "<none>".into() } else { value.into() } };
     let ports: Vec<String> = items(&spec.ports).iter().map(port).collect();
-    let selector: Vec<String> = spec.selector.iter().flatten().map(|(k, v)| format!("{k}={v}")).collect();
     vec![
         table::name(&object.metadata),
         text(&spec.type_).into(),
-        or_none(items(&spec.cluster_ips).first().cloned().unwrap_or_default()),
+        table::or_none(items(&spec.cluster_ips).first().map_or("", String::as_str)),
         external(object).into(),
-        or_none(ports.join(",")),
+        table::or_none(&ports.join(",")),
         table::age(&object.metadata, now),
-        or_none(selector.join(",")),
+        table::pairs(spec.selector.as_ref()),
     ]
 }
 

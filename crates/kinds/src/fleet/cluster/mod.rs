@@ -320,18 +320,14 @@ impl TypedKind for ClusterKind {
             status.cluster_id.as_str().into(),
             object.spec.version.as_str().into(),
             format!("{serving}/{}", object.spec.replicas).into(),
-            or_none(&status.leader),
+            table::or_none(&status.leader),
             ready.map_or("Unknown", |c| c.status.as_str()).into(),
             state(object, &status).into(),
-            or_none(&status.endpoint),
-            or_none(&hosts.join(",")),
+            table::or_none(&status.endpoint),
+            table::or_none(&hosts.join(",")),
             table::age(&object.metadata, now),
         ]
     }
-}
-
-fn or_none(text: &str) -> Value {
-    Value::from(if text.is_empty() { "<none>" } else { text })
 }
 
 /// The most telling reason: what is being done while something is, else why it is ready or not.
