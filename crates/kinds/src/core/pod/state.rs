@@ -3,6 +3,7 @@
 use k8s_openapi::api::core::v1::{Pod, PodCondition};
 use wheelhouse_base::Timestamp;
 
+use crate::plan::Plan;
 use crate::time::timestamp;
 
 /// `controller.kubernetes.io/pod-deletion-cost`: which pods go first when a set shrinks.
@@ -48,6 +49,15 @@ pub fn availability(pod: &Pod, min_ready_seconds: i32, now: Timestamp) -> Result
     let Some(since) = ready_since(pod) else { return Err(None) };
     let at = since.plus(std::time::Duration::from_secs(u64::try_from(min_ready_seconds).unwrap_or(0)));
     if at <= now { Ok(()) } else { Err(Some(at)) }
+}
+
+/// Whether the pod is available. If only time is missing, the plan is requeued for then.
+pub(crate) fn is_available(pod: &Pod, min_ready_seconds: i32, now: Timestamp, plan: &mut Plan) -> bool {
+    let available = availability(pod, min_ready_seconds, now);
+    if let Err(Some(at)) = available {
+        plan.requeue_no_later_than(at);
+    }
+    available.is_ok()
 }
 
 pub fn node(pod: &Pod) -> &str {

@@ -200,15 +200,7 @@ impl<'a> Sync<'a> {
     }
 
     fn is_available(&self, pod: &Pod, plan: &mut Plan) -> bool {
-        match state::availability(pod, self.spec.min_ready_seconds.unwrap_or(0), self.now) {
-            Ok(()) => true,
-            Err(at) => {
-                if let Some(at) = at {
-                    plan.requeue_no_later_than(at);
-                }
-                false
-            }
-        }
+        state::is_available(pod, self.spec.min_ready_seconds.unwrap_or(0), self.now, plan)
     }
 }
 

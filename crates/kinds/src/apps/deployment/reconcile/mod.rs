@@ -196,16 +196,7 @@ impl<'a> Rollout<'a> {
 }
 
 fn note(deployment: &Deployment, kind_of_event: EventType, reason: &str, message: String) -> EventNote {
-    let meta = &deployment.metadata;
-    EventNote {
-        api_version: "apps/v1".into(),
-        kind: "Deployment".into(),
-        key: Key::new(meta.namespace.as_deref().unwrap_or_default(), meta.name.as_deref().unwrap_or_default()),
-        uid: meta.uid.clone().unwrap_or_default(),
-        kind_of_event,
-        reason: reason.into(),
-        message,
-    }
+    EventNote::about::<Deployment>(&deployment.metadata, kind_of_event, reason, message)
 }
 
 /// A merge patch of a ReplicaSet that loses to any other change of it.

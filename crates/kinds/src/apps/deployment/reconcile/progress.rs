@@ -6,7 +6,7 @@ use k8s_openapi::api::apps::v1::{DeploymentCondition, DeploymentStatus, ReplicaS
 use wheelhouse_base::Timestamp;
 
 use super::sets::wanted;
-use super::{DEPLOYMENTS, Rollout, rolling};
+use super::{Rollout, rolling};
 use crate::plan::{Operation, Plan};
 use crate::reconciler::Context;
 use crate::time::{api_time, timestamp};
@@ -79,9 +79,7 @@ pub fn update_status(rollout: &Rollout<'_>, _: &View, cx: &Context<'_>, plan: &m
         updated_replicas: some(counts.updated),
     };
     if status != old {
-        let mut object = serde_json::to_value(deployment).expect("a Deployment is plain data");
-        object["status"] = serde_json::to_value(&status).expect("a status is plain data");
-        plan.operations.push(Operation::Update { resource: DEPLOYMENTS, subresource: "status", object });
+        plan.operations.push(Operation::status(deployment, &status));
     }
 }
 

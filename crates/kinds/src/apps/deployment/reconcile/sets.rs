@@ -11,9 +11,9 @@ use wheelhouse_schema::Minor;
 use super::{REPLICA_SETS, Rollout, note, patch_set, rolling};
 use crate::core::pod::template;
 use crate::owned::{controller_reference, safe_encode, suffixed_name};
-use crate::plan::{DeleteOptions, EventType, Operation, Plan};
+use crate::plan::{EventType, Operation, Plan};
 use crate::reconciler::Context;
-use crate::view::{Key, View};
+use crate::view::View;
 
 pub const HASH_LABEL: &str = "pod-template-hash";
 pub const REVISION: &str = "deployment.kubernetes.io/revision";
@@ -176,8 +176,6 @@ pub fn clean_up(rollout: &Rollout<'_>, plan: &mut Plan) {
         status(set).replicas == 0 && wanted(set) == 0 && observed
     };
     for set in by_revision.into_iter().take(surplus).filter(|set| settled(set)) {
-        let key = Key::new(rollout.namespace(), set.metadata.name.as_deref().unwrap_or_default());
-        let options = DeleteOptions { uid: set.metadata.uid.clone(), ..DeleteOptions::default() };
-        plan.operations.push(Operation::Delete { resource: REPLICA_SETS, key, options });
+        plan.operations.push(Operation::delete::<ReplicaSet>(&set.metadata));
     }
 }

@@ -15,7 +15,7 @@ use wheelhouse_base::Timestamp;
 use crate::core::pod::state;
 use crate::framework::dependency::{Dependency, same_object};
 use crate::owned::{Claim, claim_records, generated_name, pod_from_template, selector};
-use crate::plan::{DeleteOptions, EventNote, EventType, MAX_OPERATIONS, Operation, Plan};
+use crate::plan::{EventNote, EventType, MAX_OPERATIONS, Operation, Plan};
 use crate::reconciler::{Context, Reconciler, Trigger};
 use crate::time::api_time;
 use crate::view::{Key, Record, ResourceName, View};
@@ -130,9 +130,7 @@ fn delete<K: k8s_openapi::Resource>(plan: &mut Plan, set: &ReplicaSet, view: &Vi
     let related = related_pods(set, view);
     for pod in ranking::first_to_go(active, &related, now).into_iter().take(count.min(MAX_CHANGES)) {
         let name = pod.metadata.name.clone().unwrap_or_default();
-        let options = DeleteOptions { uid: pod.metadata.uid.clone(), ..DeleteOptions::default() };
-        let key = Key::new(set.metadata.namespace.as_deref().unwrap_or_default(), name.as_str());
-        plan.operations.push(Operation::Delete { resource: PODS, key, options });
+        plan.operations.push(Operation::delete::<Pod>(&pod.metadata));
         plan.events.push(note::<K>(set, EventType::Normal, "SuccessfulDelete", format!("Deleted pod: {name}")));
     }
 }

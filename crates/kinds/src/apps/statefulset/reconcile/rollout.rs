@@ -15,18 +15,7 @@ use crate::validation::text;
 
 /// Running, ready for long enough, and not on its way out. Asks to look again when time alone will make it so.
 fn is_available(sync: &Sync<'_>, pod: &Pod, now: Timestamp, plan: &mut Plan) -> bool {
-    if state::phase(pod) != "Running" || pod.metadata.deletion_timestamp.is_some() {
-        return false;
-    }
-    match state::availability(pod, sync.min_ready(), now) {
-        Ok(()) => true,
-        Err(at) => {
-            if let Some(at) = at {
-                plan.requeue_no_later_than(at);
-            }
-            false
-        }
-    }
+    state::phase(pod) == "Running" && pod.metadata.deletion_timestamp.is_none() && state::is_available(pod, sync.min_ready(), now, plan)
 }
 
 pub fn step(sync: &Sync<'_>, now: Timestamp, plan: &mut Plan) {

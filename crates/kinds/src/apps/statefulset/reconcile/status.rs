@@ -24,11 +24,7 @@ pub fn write(sync: &Sync<'_>, now: Timestamp, plan: &mut Plan) {
         status.replicas += 1;
         if state::phase(pod) == "Running" && state::is_ready(pod) {
             ready += 1;
-            match state::availability(pod, sync.min_ready(), now) {
-                Ok(()) => available += 1,
-                Err(Some(at)) => plan.requeue_no_later_than(at),
-                Err(None) => {}
-            }
+            available += i32::from(state::is_available(pod, sync.min_ready(), now, plan));
         }
         if pod.metadata.deletion_timestamp.is_none() {
             current += i32::from(revision_of(&pod.metadata) == name(&sync.current));

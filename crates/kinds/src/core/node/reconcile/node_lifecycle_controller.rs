@@ -255,20 +255,12 @@ fn mark_not_ready(pod: &Pod, now: Timestamp, plan: &mut Plan) {
     let key = Key::new(text(&meta.namespace), text(&meta.name));
     plan.operations.push(Operation::Patch {
         resource: PODS,
-        key: key.clone(),
+        key,
         subresource: "status",
         strategy: PatchStrategy::Strategic,
         patch: json!({"metadata": {"uid": meta.uid}, "status": {"conditions": [condition]}}),
     });
-    plan.events.push(EventNote {
-        api_version: "v1".into(),
-        kind: "Pod".into(),
-        key,
-        uid: meta.uid.clone().unwrap_or_default(),
-        kind_of_event: EventType::Warning,
-        reason: "NodeNotReady".into(),
-        message: "Node is not ready".into(),
-    });
+    plan.events.push(EventNote::about::<Pod>(meta, EventType::Warning, "NodeNotReady", "Node is not ready"));
 }
 
 /// Sets right the taints, and the older labels that repeat newer ones.

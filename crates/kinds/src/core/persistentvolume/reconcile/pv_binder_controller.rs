@@ -321,16 +321,7 @@ fn release(volume: &PersistentVolume, plan: &mut Plan) {
         let known = volume.status.as_ref().is_some_and(|status| text(&status.phase) == "Failed");
         set_phase(volume, "Failed", &message, plan);
         if !known {
-            let uid = text(&volume.metadata.uid).to_owned();
-            plan.events.push(EventNote {
-                api_version: "v1".into(),
-                kind: "PersistentVolume".into(),
-                key: Key::cluster(name),
-                uid,
-                kind_of_event: EventType::Warning,
-                reason: "VolumeFailedDelete".into(),
-                message,
-            });
+            plan.events.push(EventNote::about::<PersistentVolume>(&volume.metadata, EventType::Warning, "VolumeFailedDelete", message));
         }
         return;
     }
@@ -367,9 +358,7 @@ fn update_volume(volume: &PersistentVolume, subresource: &'static str) -> Operat
 }
 
 fn note(claim: &PersistentVolumeClaim, kind_of_event: EventType, reason: &str, message: String) -> EventNote {
-    let key = Key::new(text(&claim.metadata.namespace), text(&claim.metadata.name));
-    let uid = text(&claim.metadata.uid).to_owned();
-    EventNote { api_version: "v1".into(), kind: "PersistentVolumeClaim".into(), key, uid, kind_of_event, reason: reason.to_owned(), message }
+    EventNote::about::<PersistentVolumeClaim>(&claim.metadata, kind_of_event, reason, message)
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ use crate::view::{Key, ObjectChange, Record, ResourceName, View};
 pub const SERVICES: ResourceName = ResourceName::new("", "services");
 pub const PODS: ResourceName = ResourceName::new("", "pods");
 /// Set by both controllers on services without a cluster IP, so that proxies can leave their endpoints out.
-pub const HEADLESS_LABEL: &str = "service.kubernetes.io/headless";
+const HEADLESS_LABEL: &str = "service.kubernetes.io/headless";
 
 type Labels = BTreeMap<String, String>;
 
@@ -99,6 +99,16 @@ pub fn pod_reference(pod: &Record) -> ObjectReference {
 
 pub fn has_cluster_ip(spec: &ServiceSpec) -> bool {
     !matches!(spec.cluster_ip.as_deref(), None | Some("" | HEADLESS))
+}
+
+/// The Service's labels, with [`HEADLESS_LABEL`] only if it has no cluster IP.
+pub fn inherited_labels(service: &Service, spec: &ServiceSpec) -> Labels {
+    let mut labels = service.metadata.labels.clone().unwrap_or_default();
+    labels.remove(HEADLESS_LABEL);
+    if !has_cluster_ip(spec) {
+        labels.insert(HEADLESS_LABEL.to_owned(), String::new());
+    }
+    labels
 }
 
 /// Nothing can be created in a namespace that is being deleted; trying would only fail again and again.

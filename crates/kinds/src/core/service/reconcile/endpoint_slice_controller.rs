@@ -10,7 +10,7 @@ use k8s_openapi::api::core::v1::{Service, ServiceSpec};
 use k8s_openapi::api::discovery::v1::{Endpoint, EndpointConditions, EndpointHints, EndpointPort, EndpointSlice, ForNode, ForZone};
 use serde_json::{Value, json};
 
-use super::backends::{self, HEADLESS_LABEL, SERVICES};
+use super::backends::{self, SERVICES};
 use super::slice_packing::{Identity, Packing, identity, pack};
 use super::slices::{self, MANAGED_BY, PortsKey, SERVICE_NAME, SLICES, deletion, family_of, ports_key};
 use super::topology;
@@ -302,11 +302,7 @@ impl Sync<'_> {
 
 /// The service's labels, and the reserved ones over them.
 fn labels(service: &Service, spec: &ServiceSpec) -> BTreeMap<String, String> {
-    let mut labels = service.metadata.labels.clone().unwrap_or_default();
-    labels.remove(HEADLESS_LABEL);
-    if !backends::has_cluster_ip(spec) {
-        labels.insert(HEADLESS_LABEL.to_owned(), String::new());
-    }
+    let mut labels = backends::inherited_labels(service, spec);
     labels.insert(SERVICE_NAME.to_owned(), text(&service.metadata.name).to_owned());
     labels.insert(MANAGED_BY.to_owned(), MANAGER.to_owned());
     labels

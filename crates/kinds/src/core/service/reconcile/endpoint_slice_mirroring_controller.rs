@@ -105,7 +105,7 @@ impl Reconciler for EndpointSliceMirroringController {
         plan.operations.extend(surplus.iter().map(|slice| deletion(slice)));
         // Told when something is written: a look that finds all in order says nothing.
         if !plan.operations.is_empty() {
-            plan.events.extend(complaints(key, &endpoints, wanted.invalid, wanted.skipped));
+            plan.events.extend(complaints(&endpoints, wanted.invalid, wanted.skipped));
         }
         plan
     }
@@ -231,16 +231,8 @@ fn creation(
     Operation::Create { resource: SLICES, namespace: namespace.to_owned(), object }
 }
 
-fn complaints(key: &Key, endpoints: &Endpoints, invalid: usize, skipped: usize) -> Vec<EventNote> {
-    let note = |reason: &str, message: String| EventNote {
-        api_version: "v1".into(),
-        kind: "Endpoints".into(),
-        key: key.clone(),
-        uid: text(&endpoints.metadata.uid).to_owned(),
-        kind_of_event: EventType::Warning,
-        reason: reason.into(),
-        message,
-    };
+fn complaints(endpoints: &Endpoints, invalid: usize, skipped: usize) -> Vec<EventNote> {
+    let note = |reason: &str, message: String| EventNote::about::<Endpoints>(&endpoints.metadata, EventType::Warning, reason, message);
     let mut notes = Vec::new();
     if invalid > 0 {
         notes.push(note("InvalidIPAddress", format!("Skipped {invalid} invalid IP addresses when mirroring to EndpointSlices")));

@@ -9,7 +9,7 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::{EndpointAddress, EndpointPort, EndpointSubset, Endpoints, Service, ServiceSpec};
 use serde_json::{Value, json};
 
-use super::backends::{self, HEADLESS_LABEL, SERVICES};
+use super::backends::{self, SERVICES};
 use super::repack::{repack, truncate};
 use super::trigger_time::{self, TriggerTimes};
 use crate::plan::{DeleteOptions, EventNote, EventType, Operation, Plan};
@@ -180,11 +180,7 @@ fn address(pod: &Record, service: &Service, spec: &ServiceSpec) -> Option<Endpoi
 }
 
 fn labels(service: &Service, spec: &ServiceSpec) -> BTreeMap<String, String> {
-    let mut labels = service.metadata.labels.clone().unwrap_or_default();
-    labels.remove(HEADLESS_LABEL);
-    if !backends::has_cluster_ip(spec) {
-        labels.insert(HEADLESS_LABEL.to_owned(), String::new());
-    }
+    let mut labels = backends::inherited_labels(service, spec);
     labels.insert(MANAGED_BY.to_owned(), MANAGER.to_owned());
     labels
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use k8s_openapi::api::discovery::v1::{EndpointPort, EndpointSlice};
 
 use crate::owned::generated_name;
-use crate::plan::{DeleteOptions, Operation};
+use crate::plan::Operation;
 use crate::validation::text;
 pub(super) use crate::view::SERVICE_NAME;
 use crate::view::{Key, ObjectChange, ResourceName, Term, View};
@@ -46,9 +46,7 @@ pub fn services_named(change: &ObjectChange, manager: &str) -> Vec<Key> {
 }
 
 pub fn deletion(slice: &EndpointSlice) -> Operation {
-    let key = Key::new(text(&slice.metadata.namespace), text(&slice.metadata.name));
-    let options = DeleteOptions { uid: slice.metadata.uid.clone(), ..DeleteOptions::default() };
-    Operation::Delete { resource: SLICES, key, options }
+    Operation::delete::<EndpointSlice>(&slice.metadata)
 }
 
 /// The first of the owner's own sequence of names that nobody has, neither in the view nor in `names`, which it joins.
