@@ -14,6 +14,7 @@ use super::backup::remove;
 use super::cluster_state::ApiResult;
 use super::deletion::Propagation;
 use super::kind::KindInfo;
+pub use super::status::has_condition;
 
 /// Where a kind departs from the generic restore.
 #[derive(Clone, Copy)]
@@ -177,11 +178,6 @@ pub fn keep_annotations(object: &mut Value, live: &Value, names: &[&str]) {
         Some(map) if !map.is_empty() => object["metadata"]["annotations"] = annotations,
         _ => remove(object, "/metadata", &["annotations"]),
     }
-}
-
-/// Whether the condition of this type is true.
-pub fn has_condition(object: &Value, name: &str) -> bool {
-    object["status"]["conditions"].as_array().into_iter().flatten().any(|condition| condition["type"] == name && condition["status"] == "True")
 }
 
 /// Returns why a past object does not have its data now.

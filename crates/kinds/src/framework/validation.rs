@@ -43,7 +43,7 @@ pub fn finalizer_name(name: &str, path: &Path<'_>, errors: &mut ErrorList) {
 }
 
 /// Finalizers that need no domain.
-const STANDARD_FINALIZERS: [&str; 3] = ["kubernetes", "orphan", "foregroundDeletion"];
+pub(crate) const STANDARD_FINALIZERS: [&str; 3] = ["kubernetes", "orphan", "foregroundDeletion"];
 
 /// An optional list as a slice.
 pub fn items<T>(list: &Option<Vec<T>>) -> &[T] {

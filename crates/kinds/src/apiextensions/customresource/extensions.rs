@@ -9,8 +9,7 @@ use wheelhouse_meta::gotext;
 use wheelhouse_meta::validation::{NameFormat, dns1035_label, object_meta_create};
 
 use super::ScalePaths;
-
-const STANDARD_FINALIZERS: [&str; 3] = ["foregroundDeletion", "kubernetes", "orphan"];
+use crate::validation::STANDARD_FINALIZERS;
 
 /// Calls `visit` with every list and object that has a schema, parents first.
 fn walk(value: &Value, props: &Value, path: &Path<'_>, visit: &mut dyn FnMut(&Value, &Value, &Path<'_>)) {

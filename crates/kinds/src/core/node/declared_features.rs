@@ -2,8 +2,11 @@
 //!
 //! The scheduler, admission and the kubelet share these rules. All lists are sorted by name, as Kubernetes' messages are.
 
-use k8s_openapi::api::core::v1::{Container, Node, PodSpec, ResourceRequirements};
+use k8s_openapi::api::core::v1::{Node, PodSpec, ResourceRequirements};
 use wheelhouse_meta::quantity::Quantity;
+
+use crate::core::pod::restart::all_may_restart;
+use crate::core::pod::validate::containers::is_sidecar;
 
 /// The kubelet accepts WebSockets for `exec`, `attach` and `port-forward`. No pod needs it.
 pub const WEBSOCKETS: &str = "ExtendWebSocketsToKubelet";
@@ -18,10 +21,8 @@ pub const USER_NAMESPACES_HOST_NETWORK: &str = "UserNamespacesHostNetworkSupport
 
 /// The features that a node needs to run the pod.
 pub fn needed_by_pod(spec: &PodSpec) -> Vec<&'static str> {
-    let containers = spec.containers.iter().chain(spec.init_containers.iter().flatten());
-    let mut rules = containers.flat_map(|container| container.restart_policy_rules.iter().flatten());
     let mut needed = Vec::new();
-    if rules.any(|rule| rule.action == "RestartAllContainers") {
+    if all_may_restart(spec) {
         needed.push(RESTART_ALL_CONTAINERS);
     }
     if spec.host_network == Some(true) && spec.host_users == Some(false) {
@@ -32,7 +33,6 @@ pub fn needed_by_pod(spec: &PodSpec) -> Vec<&'static str> {
 
 /// The features that a node needs to apply an update to a pod that is bound to it.
 pub fn needed_by_update(old: &PodSpec, new: &PodSpec) -> Vec<&'static str> {
-    let is_sidecar = |container: &Container| container.restart_policy.as_deref() == Some("Always");
     let mut init_containers = old.init_containers.iter().flatten().zip(new.init_containers.iter().flatten());
     let mut needed = Vec::new();
     if amounts(old.resources.as_ref()) != amounts(new.resources.as_ref()) {

@@ -6,6 +6,7 @@ use k8s_openapi::api::core::v1::{AppArmorProfile, Pod, PodSpec, SeccompProfile, 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use wheelhouse_meta::gotext::quote;
 
+use super::state::DELETION_COST;
 use super::validate::{self, scheduling, visit_containers, volumes};
 use crate::prelude::*;
 
@@ -14,7 +15,6 @@ pub const SECCOMP_CONTAINER_PREFIX: &str = "container.seccomp.security.alpha.kub
 pub const APP_ARMOR_PREFIX: &str = "container.apparmor.security.beta.kubernetes.io/";
 pub const APP_ARMOR_DEPRECATED: &str = r#"deprecated since v1.30; use the "appArmorProfile" field instead"#;
 pub const MIRROR: &str = "kubernetes.io/config.mirror";
-const DELETION_COST: &str = "controller.kubernetes.io/pod-deletion-cost";
 const TOLERATIONS: &str = "scheduler.alpha.kubernetes.io/tolerations";
 const LOCALHOST: &str = "localhost/";
 

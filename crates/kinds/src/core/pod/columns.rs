@@ -20,11 +20,7 @@ pub const COLUMNS: &[Column] = &[
 
 /// Whether all its containers are done for good.
 pub fn is_terminal(pod: &Pod) -> bool {
-    matches!(phase(pod), "Succeeded" | "Failed")
-}
-
-fn phase(pod: &Pod) -> &str {
-    pod.status.as_ref().map(|s| text(&s.phase)).unwrap_or_default()
+    matches!(super::state::phase(pod), "Succeeded" | "Failed")
 }
 
 pub fn row(pod: &Pod, now: Timestamp) -> Vec<Value> {

@@ -10,6 +10,7 @@ use wheelhouse_meta::time::rfc3339;
 
 use crate::framework::cluster_state::ClusterState;
 use crate::framework::service_network::ServiceNetwork;
+use crate::framework::status::has_condition;
 use crate::kind::TypedKind;
 use crate::networking::servicecidr::ServiceCIDRKind;
 
@@ -54,9 +55,7 @@ pub(super) fn ranges(own: &ServiceNetwork, state: &dyn ClusterState) -> Vec<Serv
     let (mut found, mut own_has_object) = (Vec::new(), false);
     for object in state.list(&ServiceCIDRKind::INFO, "").into_iter().flatten() {
         own_has_object |= object.name() == DEFAULT_RANGE;
-        let conditions = object["status"]["conditions"].as_array();
-        let is_ready = conditions.into_iter().flatten().any(|c| c["type"] == "Ready" && c["status"] == "True");
-        if !is_ready || !object["metadata"]["deletionTimestamp"].is_null() {
+        if !has_condition(&object, "Ready") || !object["metadata"]["deletionTimestamp"].is_null() {
             continue;
         }
         let networks = object["spec"]["cidrs"].as_array().into_iter().flatten().filter_map(|cidr| own.sibling(cidr.as_str()?));

@@ -22,23 +22,8 @@ const ENV_FIELDS: &[&str] = &[
 /// What a file may take from the pod.
 pub const VOLUME_FIELDS: &[&str] = &["metadata.annotations", "metadata.labels", "metadata.name", "metadata.namespace", "metadata.uid"];
 
-/// What is a field of a pod for the downward API at all.
-const KNOWN_FIELDS: &[&str] = &[
-    "metadata.annotations",
-    "metadata.labels",
-    "metadata.name",
-    "metadata.namespace",
-    "metadata.uid",
-    "spec.nodeName",
-    "spec.restartPolicy",
-    "spec.serviceAccountName",
-    "spec.schedulerName",
-    "status.phase",
-    "status.hostIP",
-    "status.hostIPs",
-    "status.podIP",
-    "status.podIPs",
-];
+/// Fields that the downward API knows, but that neither may take.
+const OTHER_FIELDS: &[&str] = &["spec.restartPolicy", "spec.schedulerName", "status.phase"];
 
 const RESOURCES: &[&str] =
     &["limits.cpu", "limits.ephemeral-storage", "limits.memory", "requests.cpu", "requests.ephemeral-storage", "requests.memory"];
@@ -116,7 +101,7 @@ pub fn field_selector(field: &ObjectFieldSelector, allowed: &[&str], path: &Path
             "metadata.labels" => validation::texts(names::qualified_name(key), key, path, errors),
             _ => errors.push(unconvertible(format!("field label does not support subscript: {label}"))),
         }
-    } else if !KNOWN_FIELDS.contains(&label) {
+    } else if ![ENV_FIELDS, VOLUME_FIELDS, OTHER_FIELDS].iter().any(|known| known.contains(&label)) {
         errors.push(unconvertible(format!("field label not supported: {label}")));
     } else if !allowed.contains(&label) {
         errors.push(FieldError::not_supported(&path.child("fieldPath"), label, allowed));

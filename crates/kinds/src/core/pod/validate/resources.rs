@@ -9,7 +9,7 @@ use wheelhouse_meta::validation as names;
 use super::{optional_name, quantity};
 use crate::prelude::*;
 
-/// Names without a domain that mean something somewhere.
+/// Names without a domain that mean something somewhere, besides those in [`INTEGER`].
 const STANDARD: &[&str] = &[
     "cpu",
     "memory",
@@ -20,20 +20,11 @@ const STANDARD: &[&str] = &[
     "limits.cpu",
     "limits.memory",
     "limits.ephemeral-storage",
-    "pods",
-    "resourcequotas",
-    "services",
-    "replicationcontrollers",
-    "secrets",
-    "configmaps",
-    "persistentvolumeclaims",
     "storage",
     "requests.storage",
-    "services.nodeports",
-    "services.loadbalancers",
 ];
 
-/// Those of them that count whole things.
+/// Those that count whole things.
 const INTEGER: &[&str] = &[
     "pods",
     "resourcequotas",
@@ -51,7 +42,7 @@ pub fn is_huge_pages(name: &str) -> bool {
 }
 
 pub fn is_standard(name: &str) -> bool {
-    STANDARD.contains(&name) || is_huge_pages(name) || name.starts_with("requests.hugepages-")
+    STANDARD.contains(&name) || INTEGER.contains(&name) || is_huge_pages(name) || name.starts_with("requests.hugepages-")
 }
 
 fn is_native(name: &str) -> bool {
