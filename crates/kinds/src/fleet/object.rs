@@ -86,6 +86,11 @@ impl<Spec: Clone, Status: Clone> Object<Spec, Status> {
     }
 }
 
+/// For `skip_serializing_if`.
+pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
 /// Lets a fleet kind stand wherever a built-in type does: in views and in the typed client.
 macro_rules! resource {
     ($object:ty, $kind:literal, $plural:literal, $scope:ty) => {

@@ -10,6 +10,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use wheelhouse_pki::{SealError, SealingKey};
 
+use crate::fleet::object::is_default;
+
 /// A working day.
 pub const DEFAULT_LOGIN_HOURS: u32 = 12;
 /// A week. Someone who is disabled only at the provider keeps access until the login ends.
@@ -128,10 +130,6 @@ pub struct Login {
     /// Read it with [`Login::lifetime`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hours: Option<u32>,
-}
-
-fn is_default<T: Default + PartialEq>(value: &T) -> bool {
-    *value == T::default()
 }
 
 impl Provider {

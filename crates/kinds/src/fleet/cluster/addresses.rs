@@ -5,6 +5,7 @@
 
 use std::net::IpAddr;
 
+use wheelhouse_base::cidr::{self, IpNet};
 use wheelhouse_meta::field::{FieldError, Path};
 
 use super::Cluster;
@@ -18,7 +19,7 @@ pub const ANNOTATION: &str = ALLOWED_ADDRESSES.key;
 
 /// A parsed list. The default allows all addresses.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct AddressList(Vec<Option<(IpAddr, u8)>>);
+pub struct AddressList(Vec<Option<IpNet>>);
 
 impl AddressList {
     /// An entry that does not parse allows nothing, so a damaged list does not open the cluster.
@@ -34,7 +35,7 @@ impl AddressList {
     /// An IPv4-mapped IPv6 address counts as the IPv4 address.
     pub fn allows(&self, address: IpAddr) -> bool {
         let address = address.to_canonical();
-        self.is_empty() || self.0.iter().flatten().any(|(first, prefix)| network(address, *prefix) == *first)
+        self.is_empty() || self.0.iter().flatten().any(|range| range.contains(&address))
     }
 }
 
@@ -43,9 +44,9 @@ pub fn address_range(text: &str) -> Result<&str, String> {
     parse(text).map(|_| text)
 }
 
-fn parse(text: &str) -> Result<(IpAddr, u8), String> {
+fn parse(text: &str) -> Result<IpNet, String> {
     const FORM: &str = "must be an IP address or a CIDR, such as 203.0.113.0/24";
-    let range = wheelhouse_base::cidr::parse_or_address(text).ok_or(FORM)?;
+    let range = cidr::parse_or_address(text).ok_or(FORM)?;
     let address = range.addr();
     let prefix = range.prefix_len();
     if text.contains('/') && !text.ends_with(&format!("/{prefix}")) {
@@ -54,17 +55,9 @@ fn parse(text: &str) -> Result<(IpAddr, u8), String> {
     if address != address.to_canonical() {
         return Err("must not be an IPv4-mapped IPv6 address".to_owned());
     }
-    match network(address, prefix) {
-        first if first == address => Ok((first, prefix)),
+    match range.network() {
+        first if first == address => Ok(range),
         first => Err(format!("must not have host bits set; write {first}/{prefix} for the range, or {address} for the one address")),
-    }
-}
-
-/// The first address of the range with this prefix length that holds `address`.
-fn network(address: IpAddr, prefix: u8) -> IpAddr {
-    match address {
-        IpAddr::V4(v4) => IpAddr::V4((u32::from(v4) & !u32::MAX.checked_shr(prefix.into()).unwrap_or(0)).into()),
-        IpAddr::V6(v6) => IpAddr::V6((u128::from(v6) & !u128::MAX.checked_shr(prefix.into()).unwrap_or(0)).into()),
     }
 }
 

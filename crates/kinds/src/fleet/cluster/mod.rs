@@ -29,7 +29,7 @@ use self::settings::ClusterSettings;
 use self::upgrade::{Minor, Upgrade, UpgradeStatus};
 use super::conditions::{self, PROGRESSING, READY};
 use super::limits::{Limits, Usage, usage_schema};
-use super::object::{Object, resource};
+use super::object::{Object, is_default, resource};
 use super::{GROUP, SYSTEM_NAMESPACE, VERSION, annotations, info, schema as shapes};
 use crate::framework::strategy::Strategy;
 use crate::kind::{Column, KindInfo, RequestContext, TypedKind, Verdict};
@@ -76,7 +76,7 @@ pub struct ClusterSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub members: Vec<Member>,
     /// The highest replica id ever given out, so that none is reused. Never falls.
-    #[serde(default, rename = "lastReplicaID", skip_serializing_if = "is_zero")]
+    #[serde(default, rename = "lastReplicaID", skip_serializing_if = "is_default")]
     pub last_replica_id: u64,
     #[serde(default)]
     pub network: Network,
@@ -121,10 +121,6 @@ pub struct ClusterSpec {
 /// The quota in effect for a `storageQuotaBytes` field. The system cluster is unlimited: operators need it to raise quotas.
 pub fn storage_quota(cluster: &ClusterId, configured: Option<i64>) -> Option<u64> {
     (!cluster.is_system()).then(|| configured.and_then(|bytes| u64::try_from(bytes).ok()).unwrap_or(DEFAULT_STORAGE_QUOTA))
-}
-
-fn is_zero(n: &u64) -> bool {
-    *n == 0
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -26,7 +26,7 @@ use serde_json::Value;
 use wheelhouse_base::Timestamp;
 use wheelhouse_schema::Schema;
 
-use super::object::{Object, resource};
+use super::object::{Object, is_default, resource};
 use super::{GROUP, VERSION, info};
 use crate::framework::strategy::Strategy;
 use crate::kind::{Column, KindInfo, RequestContext, TypedKind, Verdict};
@@ -125,12 +125,8 @@ pub struct NodeGroupSpec {
     #[serde(default)]
     pub join_deadline_seconds: i64,
     /// How long a drain waits for pods and their disruption budgets before the machine goes all the same; 0 waits as long as it takes.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub drain_timeout_seconds: i64,
-}
-
-fn is_zero(n: &i64) -> bool {
-    *n == 0
 }
 
 impl NodeGroupSpec {
@@ -185,13 +181,13 @@ pub struct NodeGroupStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub launches: Vec<Launch>,
     /// The highest ordinal ever given to a machine. Never falls.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub last_ordinal: i64,
     /// What machines are started from at present.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub template: Option<Template>,
     /// Machines that did not join, one after the other; each doubles the wait for the next.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub join_failures: i64,
     /// When the last of them was given up, and why.
     #[serde(default, skip_serializing_if = "Option::is_none")]

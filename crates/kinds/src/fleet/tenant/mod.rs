@@ -48,20 +48,11 @@ pub struct TenantSpec {
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Quota {
-    #[serde(default = "default_cluster_quota")]
     pub clusters: i64,
     /// The most nodes that all node groups together may come to: the sum of their `spec.max`.
-    #[serde(default = "default_node_quota")]
     pub nodes: i64,
-}
-
-fn default_cluster_quota() -> i64 {
-    DEFAULT_CLUSTER_QUOTA
-}
-
-fn default_node_quota() -> i64 {
-    DEFAULT_NODE_QUOTA
 }
 
 impl Default for Quota {
