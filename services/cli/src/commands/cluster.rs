@@ -72,7 +72,8 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
             };
             let allowed_addresses = (!allow.is_empty()).then_some(allow);
             let request = types::ClusterAccessRequest { cluster: request, public_issuer: None, allowed_addresses };
-            let mut cluster = api.create_cluster_with_settings(&types::NewClusterRequest::new(request, set.into_iter().collect())).await?;
+            let settings = super::cluster_settings::combined(set, Vec::new())?;
+            let mut cluster = api.create_cluster_with_settings(&types::NewClusterRequest::new(request, settings)).await?;
             if let Some(limit) = wait.wait {
                 cluster = ready(&api, &name, limit).await?;
             }

@@ -43,11 +43,17 @@ async fn exchange(api: &Api, Options { name, changes, reset }: Options) -> Resul
     Ok(if changes.values.is_empty() { api.cluster_settings(&name).await? } else { api.patch_cluster_settings(&name, &changes).await? })
 }
 
-fn combined(changes: Vec<(String, Value)>, reset: Vec<(String, Value)>) -> Result<SettingValues, CliError> {
-    match reset.iter().find(|(name, _)| changes.iter().any(|(changed, _)| changed == name)) {
-        Some((name, _)) => Err(CliError::Usage(format!("cannot both set and reset {name}"))),
-        None => Ok(reset.into_iter().chain(changes).collect()),
+/// Refuses two values for one setting, since the last would win unnoticed.
+pub fn combined(changes: Vec<(String, Value)>, reset: Vec<(String, Value)>) -> Result<SettingValues, CliError> {
+    for (name, value) in &changes {
+        if reset.iter().any(|(other, _)| other == name) {
+            return Err(CliError::Usage(format!("cannot both set and reset {name}")));
+        }
+        if changes.iter().any(|(other, other_value)| other == name && other_value != value) {
+            return Err(CliError::Usage(format!("{name} is given twice, with different values")));
+        }
     }
+    Ok(reset.into_iter().chain(changes).collect())
 }
 
 pub fn change(text: &str) -> Result<(String, Value), String> {

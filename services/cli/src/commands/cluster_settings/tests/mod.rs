@@ -141,3 +141,10 @@ fn a_setting_cannot_be_both_set_and_reset() {
     assert_eq!(with_reset("DeletionProtection").unwrap_err().to_string(), "cannot both set and reset deletionProtection");
     assert_eq!(with_reset("additionalPodCIDRs").unwrap().values.len(), 2);
 }
+
+#[test]
+fn a_setting_may_be_repeated_only_with_the_same_value() {
+    let twice = |second| super::combined(["deletionProtection=true", second].map(|text| super::change(text).unwrap()).into(), Vec::new());
+    assert_eq!(twice("deletionProtection=false").unwrap_err().to_string(), "deletionProtection is given twice, with different values");
+    assert_eq!(twice("DeletionProtection=True").unwrap().values["deletionProtection"], true);
+}
