@@ -210,7 +210,7 @@ pub enum Cluster {
     // Its own `--version` is Kubernetes'.
     #[command(disable_version_flag = true, after_help = crate::moment::HELP)]
     Create {
-        /// Name of the new cluster: lower-case letters, digits and hyphens.
+        /// Name of the new cluster: lower-case letters, digits, hyphens and dots.
         name: String,
         /// Control-plane replicas: 3 or 5. With fewer than 5 hosts, the cluster starts with 3.
         #[arg(long, default_value_t = 3)]

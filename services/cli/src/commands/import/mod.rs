@@ -41,7 +41,7 @@ const MAX_LISTED: usize = 20;
 
 #[derive(Debug, clap::Args)]
 pub struct Import {
-    /// Name of the new cluster: lower-case letters, digits and hyphens.
+    /// Name of the new cluster: lower-case letters, digits, hyphens and dots.
     name: String,
     /// A file from `etcdctl snapshot save` or `k3s etcd-snapshot save`.
     #[arg(long, value_name = "FILE")]
