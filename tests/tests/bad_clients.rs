@@ -20,15 +20,20 @@ const TOO_MUCH_FOR_THE_API: usize = 100 << 10;
 /// The endpoint waits 5 s for a hello, and here a replica waits as long for a request's head. A busy machine is later.
 const LET_GO: Duration = Duration::from_secs(25);
 
+/// The tenant API's limit. A busy machine serves fewer requests than the default allows, so a flood would never reach that.
+const REQUESTS_PER_SECOND: usize = 10;
+const BURST: usize = 10 * REQUESTS_PER_SECOND;
+
 /// Above the burst that one address may send to the tenant API.
-const TOO_MANY: usize = 900;
+const TOO_MANY: usize = 3 * BURST;
 
 /// Each sends [`TOO_MANY`] requests. On a busy machine a single client may be slower than the rate limit.
 const CLIENTS: usize = 4;
 
 #[test]
 fn bad_clients_are_answered_or_let_go() {
-    let environment = vec![("WHEELHOUSE_HEADER_TIMEOUT_SECONDS", "5".to_owned())];
+    let environment =
+        vec![("WHEELHOUSE_HEADER_TIMEOUT_SECONDS", "5".to_owned()), ("WHEELHOUSE_REQUESTS_PER_SECOND", REQUESTS_PER_SECOND.to_string())];
     let service = Service::start_with(Options { environment, ..Options::default() });
     let tenant = service.tenant("first");
     tenant.run(&["cluster", "create", "demo", "--wait=3m"]).ok();
@@ -112,6 +117,6 @@ fn too_many(tenant: &Tenant, neighbour: &Tenant) {
     let refused = answers.iter().find(|answer| answer.status == 429).expect("one address may not ask without end");
     assert!(refused.body.contains("\"type\":\"https://wheelhouse.dev/problems/too-many-requests\""), "{refused:?}");
     assert!(answers.iter().all(|answer| matches!(answer.status, 200 | 429)), "nothing else is answered");
-    let beside = neighbour.api().send_all(&vec![Request::get("/v1/tenants/me"); TOO_MANY / 2]);
+    let beside = neighbour.api().send_all(&vec![Request::get("/v1/tenants/me"); BURST * 9 / 10]);
     assert!(beside.iter().all(|answer| answer.status == 200), "another account at the same address has its whole burst");
 }
