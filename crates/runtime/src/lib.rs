@@ -29,9 +29,11 @@ pub mod removal;
 mod self_signed;
 pub mod shutdown;
 pub mod status_server;
+mod system_authorities;
 pub mod tasks;
 pub mod telemetry;
 pub mod tls;
+mod trace_collector;
 pub mod trace_context;
 mod weak_table;
 
@@ -43,5 +45,6 @@ pub use metrics::Metrics;
 pub use not_found::ignore_not_found;
 pub use problems::Problems;
 pub use shutdown::{Stop, StopHandle};
+pub use system_authorities::system_authorities;
 pub use tasks::Tasks;
 pub use weak_table::WeakTable;

@@ -7,7 +7,7 @@ use std::sync::OnceLock;
 
 use opentelemetry::trace::TracerProvider as _;
 use opentelemetry::{Key, KeyValue};
-use opentelemetry_otlp::SpanExporter;
+use opentelemetry_otlp::{ExporterBuildError, SpanExporter, WithTonicConfig};
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::trace::{Sampler, SdkTracerProvider};
 use tracing_subscriber::filter::{LevelFilter, Targets};
@@ -100,7 +100,12 @@ pub fn init(service: &'static str, format: LogFormat) -> Result<TelemetryGuard, 
 }
 
 fn provider(service: &'static str) -> Result<SdkTracerProvider, TelemetryError> {
-    let exporter = SpanExporter::builder().with_tonic().build().map_err(TelemetryError::Exporter)?;
+    let mut exporter = SpanExporter::builder().with_tonic();
+    let channel = crate::trace_collector::tls_channel(|name| std::env::var(name).ok());
+    if let Some(channel) = channel.map_err(|error| TelemetryError::Exporter(ExporterBuildError::InvalidConfiguration(error)))? {
+        exporter = exporter.with_channel(channel);
+    }
+    let exporter = exporter.build().map_err(TelemetryError::Exporter)?;
     Ok(SdkTracerProvider::builder()
         .with_batch_exporter(exporter)
         .with_sampler(Sampler::ParentBased(Box::new(Sampler::TraceIdRatioBased(sampled_ratio().unwrap_or(SAMPLED)))))

@@ -1,6 +1,5 @@
 //! The ID token of a CI job: from `WHEELHOUSE_ID_TOKEN`, or requested from GitHub Actions.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,9 +14,6 @@ use wheelhouse_tenant_client::types::parse::trim;
 use crate::error::CliError;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
-
-/// Of Debian and Alpine, Red Hat, and macOS.
-const SYSTEM_ROOTS: [&str; 3] = ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem"];
 
 /// Whether this is a job that has a token, or can request one.
 pub fn is_running() -> bool {
@@ -59,11 +55,8 @@ fn locate(url: &str, audience: &str) -> Option<(Target, String)> {
 
 /// The CAs of `SSL_CERT_FILE`, or the system's. One that rustls cannot use is skipped.
 fn roots() -> Result<Vec<CertificateDer<'static>>, String> {
-    let named = std::env::var_os("SSL_CERT_FILE").filter(|file| !file.is_empty()).map(PathBuf::from);
-    let file = named.or_else(|| SYSTEM_ROOTS.into_iter().map(PathBuf::from).find(|file| file.exists()));
-    let file = file.ok_or("no CA certificates found; install ca-certificates, or set SSL_CERT_FILE")?;
-    let pem = std::fs::read(&file).map_err(|error| format!("{}: {error}", file.display()))?;
-    Ok(CertificateDer::pem_slice_iter(&pem).flatten().filter(|root| rustls::RootCertStore::empty().add(root.clone()).is_ok()).collect())
+    let pem = wheelhouse_runtime::system_authorities()?;
+    Ok(CertificateDer::pem_slice_iter(pem.as_bytes()).flatten().filter(|root| rustls::RootCertStore::empty().add(root.clone()).is_ok()).collect())
 }
 
 #[cfg(test)]
