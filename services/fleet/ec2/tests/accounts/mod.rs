@@ -1,8 +1,9 @@
 //! Named providers: in the operator's account, and in a tenant's through a role.
 
+mod profile;
+
 use std::sync::Arc;
 
-use aws_config::sts::AssumeRoleProvider;
 use aws_sdk_ec2::config::SharedCredentialsProvider;
 use serde_json::json;
 use wheelhouse_ec2::config::{Scope, Settings};
@@ -22,8 +23,7 @@ async fn other_architectures_and_accounts() {
 async fn named_providers_keep_to_their_own_account_and_instances(bench: &mut Bench) {
     let (operators, unnamed) = (bench.ec2.clone(), Arc::clone(&bench.controller.provider));
     let config = bench.config.to_builder().time_source(operators.config().time_source().unwrap_or_default()).build();
-    let role = AssumeRoleProvider::builder("arn:aws:iam::222222222222:role/wheelhouse-acme-controller");
-    let role = role.external_id("t-acme").session_name("test").configure(&config).build().await;
+    let role = profile::of_the_manual(&bench.moto.url);
     let tenants = aws_sdk_ec2::Client::new(&config.into_builder().credentials_provider(SharedCredentialsProvider::new(role)).build());
     for (name, account, other) in [("arm", &operators, &tenants), ("acme", &tenants, &operators)] {
         let node_binary_url = "https://example.com/wheelhouse-node".into();
