@@ -60,6 +60,18 @@ fn the_manuals_driver_and_the_tofu_driver_pass_the_check() {
 }
 
 #[test]
+fn the_tofu_driver_lists_no_empty_address() {
+    let home = tempfile::tempdir().unwrap();
+    let machine = home.path().join("machines/wh-a-1");
+    fs::create_dir_all(&machine).unwrap();
+    fs::create_dir(home.path().join("module")).unwrap();
+    fs::write(machine.join("note"), r#""a note""#).unwrap();
+    fs::write(machine.join("result"), r#"{"state": "running", "addresses": ["", "10.0.0.5", null]}"#).unwrap();
+    let listed = Ran::of_output(Command::new(TOFU_DRIVER).arg("list").env("DRIVER_DIR", home.path()).output().unwrap()).json();
+    assert_eq!(listed["machines"][0]["addresses"], serde_json::json!(["10.0.0.5"]));
+}
+
+#[test]
 fn only_its_tenant_creates_rolls_and_deletes_a_drivers_group() {
     let home = tempfile::tempdir().unwrap();
     let Some(mut command) = with_tofu(home.path()) else { return };
