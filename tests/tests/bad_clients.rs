@@ -20,7 +20,7 @@ const TOO_MUCH_FOR_THE_API: usize = 100 << 10;
 /// The endpoint waits 5 s for a hello, and here a replica waits as long for a request's head. A busy machine is later.
 const LET_GO: Duration = Duration::from_secs(25);
 
-/// The tenant API's limit. A busy machine serves fewer requests than the default allows, so a flood would never reach that.
+/// The tenant API's limit. It is below the default, so that a flood exceeds it on a busy machine too.
 const REQUESTS_PER_SECOND: usize = 10;
 const BURST: usize = 10 * REQUESTS_PER_SECOND;
 
