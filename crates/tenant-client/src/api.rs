@@ -50,8 +50,8 @@ impl Api {
         }
         let address = trim(&profile.endpoint).strip_prefix("https://").map(|rest| rest.trim_end_matches('/').to_owned());
         let address = address.ok_or_else(|| settings(format!("the endpoint {:?} must begin with https://", profile.endpoint)))?;
+        let address = with_port(address);
         let host = address.rsplit_once(':').map_or(address.as_str(), |(host, _)| host).trim_matches(['[', ']']).to_owned();
-        let address = if address.contains(':') { address } else { format!("{address}:443") };
         let roots: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(trim(&profile.ca).as_bytes()).collect();
         let roots = roots.ok().filter(|roots| !roots.is_empty());
         let roots = roots.ok_or_else(|| match profile.ca.as_str() {
@@ -245,9 +245,19 @@ fn json(body: &[u8]) -> Result<Value, ApiError> {
     serde_json::from_slice(body).map_err(|error| ApiError::Answer(format!("the response is not JSON: {error}")))
 }
 
+fn with_port(address: String) -> String {
+    if address.contains(':') && !address.ends_with(']') { address } else { format!("{address}:443") }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_endpoint_without_a_port_uses_443() {
+        let addresses = ["api", "api:7443", "[::1]", "[::1]:7443"].map(|address| with_port(address.to_owned()));
+        assert_eq!(addresses, ["api:443", "api:7443", "[::1]:443", "[::1]:7443"]);
+    }
 
     struct CutInBody;
 
