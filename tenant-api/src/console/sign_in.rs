@@ -107,9 +107,10 @@ pub async fn submit(State(app): State<App>, form: Submitted<Visit, SignIn>) -> R
 /// The page to go to after signing in: one of the console's, whatever the form says.
 pub(super) fn own_page(next: &str) -> &str {
     let known = ["/clusters", "/new-cluster", "/search", "/usage", "/audit", "/api-keys", "/members", "/identity-providers"];
-    let is_own = |page: &&str| next.strip_prefix(*page).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
+    let mut known = known.into_iter().chain(["/cli", "/credentials", "/destinations", "/notifications"]);
+    let is_own = |page: &str| next.strip_prefix(page).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
     let plain = next.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"/-.".contains(&byte));
-    if plain && !next.contains("..") && known.iter().any(is_own) { next } else { "/clusters" }
+    if plain && !next.contains("..") && known.any(is_own) { next } else { "/clusters" }
 }
 
 /// Also revokes a login, which would otherwise count against its user's limit. The cookie goes even if that fails.
@@ -129,7 +130,7 @@ mod tests {
 
     #[test]
     fn signing_in_leads_to_a_page_of_ours() {
-        for own in ["/clusters", "/clusters/demo/nodes", "/usage"] {
+        for own in ["/clusters", "/clusters/demo/nodes", "/usage", "/cli", "/credentials", "/destinations", "/notifications"] {
             assert_eq!(own_page(own), own);
         }
         for other in ["", "//evil.example", "/\\evil.example", "https://evil.example", "/clusters//../x", "/clustersx", "/sign-out", "/clusters?x"] {
