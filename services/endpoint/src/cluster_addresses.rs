@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::net::TcpStream;
-use wheelhouse_pki::{cluster_at, loopback_address};
+use wheelhouse_pki::loopback_address;
 use wheelhouse_runtime::Tasks;
 use wheelhouse_runtime::handover::Handover;
 
@@ -23,7 +23,7 @@ const STOP_GRACE: Duration = Duration::from_secs(1);
 
 /// The route of a connection without SNI, from the address that the client connected to.
 pub(crate) fn route(endpoint: &Endpoint, client: &TcpStream) -> Option<Route> {
-    let cluster = cluster_at(client.local_addr().ok()?.ip(), endpoint.table.read().clusters())?;
+    let cluster = endpoint.table.read().cluster_at(client.local_addr().ok()?.ip())?;
     Some(Route { cluster, replica: None })
 }
 

@@ -15,9 +15,10 @@ use wheelhouse_runtime::{proxies, proxy, trace_context};
 
 use crate::copy::one_way;
 use crate::drain::Member;
+use crate::hedging::{Answer, first_answer};
 use crate::hello::{self, Hello, MAX_HELLO};
 use crate::listener::{Admitted, Endpoint};
-use crate::table::Route;
+use crate::table::{Candidate, Route};
 
 /// A hello arrives within a few round trips; who takes longer holds a connection and does nothing with it.
 const HELLO_TIME: Duration = Duration::from_secs(5);
@@ -122,34 +123,48 @@ async fn pass_on(
         () = endpoint.pacing.wait(&route.cluster, address.ip(), rate) => {}
         () = closed(&client) => return "closed",
     }
-    for candidate in endpoint.candidates(route) {
-        let replica = match connect(&candidate.address).await {
-            Ok(replica) => replica,
-            Err(error) => {
-                tracing::info!(cluster = %route.cluster, host = %candidate.host, %error, "failed to connect to host");
-                endpoint.eject(&candidate.host);
-                continue;
-            }
-        };
-        match reach(replica, &client, address, hello).await {
-            Ok((replica, answer)) => {
-                tracing::Span::current().record("host", tracing::field::display(&candidate.host));
-                admitted.enter_host(&candidate.host);
-                endpoint.silent.set(&candidate.host, false);
-                if client.write_all(&answer).await.is_ok() {
-                    return splice(endpoint, route, &candidate.host, &client, &replica, &mut admitted.drain).await;
-                }
-                return "ok";
-            }
-            Err(error) => {
-                // Logged once, because any client can fill a replica's handshake queue.
-                if endpoint.eject_replica(&route.cluster, &candidate.host) {
-                    tracing::info!(cluster = %route.cluster, host = %candidate.host, %error, "replica did not respond to the handshake");
-                }
-            }
+    let candidates = endpoint.candidates(route);
+    let is_ready = |at: usize| endpoint.table.read().is_ready(&route.cluster, &candidates[at]);
+    let answered = first_answer(candidates.len(), is_ready, |at| attempt(endpoint, route, &candidates[at], &client, address, hello)).await;
+    endpoint.note_answer(&route.cluster, answered.is_some());
+    let Some(Answer { value: (replica, answer), winner, overtaken }) = answered else {
+        return refuse(&mut client, &hello::INTERNAL_ERROR, "no_replica").await;
+    };
+    overtaken.into_iter().for_each(|at| avoid(endpoint, route, &candidates[at], &io::ErrorKind::TimedOut.into()));
+    let host = &candidates[winner].host;
+    tracing::Span::current().record("host", tracing::field::display(host));
+    admitted.enter_host(host);
+    endpoint.silent.set(host, false);
+    if client.write_all(&answer).await.is_ok() {
+        return splice(endpoint, route, host, &client, &replica, &mut admitted.drain).await;
+    }
+    "ok"
+}
+
+/// The connection to one replica, and the start of its answer. A replica that fails is ejected.
+async fn attempt(
+    endpoint: &Endpoint,
+    route: &Route,
+    candidate: &Candidate,
+    client: &TcpStream,
+    address: SocketAddr,
+    hello: &[u8],
+) -> Option<(TcpStream, Vec<u8>)> {
+    match connect(&candidate.address).await {
+        Ok(replica) => reach(replica, client, address, hello).await.inspect_err(|error| avoid(endpoint, route, candidate, error)).ok(),
+        Err(error) => {
+            tracing::info!(cluster = %route.cluster, host = %candidate.host, %error, "failed to connect to host");
+            endpoint.eject(&candidate.host);
+            None
         }
     }
-    refuse(&mut client, &hello::INTERNAL_ERROR, "no_replica").await
+}
+
+fn avoid(endpoint: &Endpoint, route: &Route, candidate: &Candidate, error: &io::Error) {
+    // Logged once, because any client can fill a replica's handshake queue.
+    if endpoint.eject_replica(&route.cluster, &candidate.host) {
+        tracing::info!(cluster = %route.cluster, host = %candidate.host, %error, "replica did not respond to the handshake");
+    }
 }
 
 /// Resolves when a client closes its connection after the hello. Never resolves for a client that has sent more.
@@ -180,6 +195,10 @@ async fn reach(mut replica: TcpStream, client: &TcpStream, address: SocketAddr, 
 /// Both directions until both have ended, the host is silent or the endpoint drains; an error in one ends both.
 async fn splice(endpoint: &Endpoint, route: &Route, host: &HostName, client: &TcpStream, replica: &TcpStream, drain: &mut Member) -> &'static str {
     let (inbound, outbound) = endpoint.metrics.bytes(&route.cluster);
+    // It may have left the table during the handshake, and nothing else would drop its series again.
+    if !endpoint.table.read().knows(&route.cluster) {
+        endpoint.metrics.drop_cluster(&route.cluster);
+    }
     let (received, carried) = (AtomicBool::new(false), AtomicBool::new(false));
     let from_client = |bytes: u64| {
         inbound.add(bytes);

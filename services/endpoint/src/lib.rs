@@ -12,18 +12,22 @@
 //!
 //! Not chosen: health checks of its own. A host's stream says at once what changed, and its end says that the host is gone.
 
+pub mod changes;
 pub mod cluster_addresses;
 pub mod config;
 pub mod connection;
 mod copy;
 mod drain;
 pub mod forward;
+mod hedging;
 pub mod hello;
 pub mod listener;
 pub mod metrics;
 mod pacing;
 pub mod program;
+mod saved;
 mod silence;
 mod status;
 pub mod streams;
 pub mod table;
+mod unreachable;

@@ -127,9 +127,18 @@ impl Endpoint {
         self.table.read().candidates(route, load, ejected, turn)
     }
 
+    /// Notes whether a replica answered a connection. One without a quorum answers too, and does not count.
+    pub(crate) fn note_answer(&self, cluster: &ClusterId, is_answered: bool) {
+        // Held, so that a cluster that leaves the table meanwhile leaves no entry.
+        let table = self.table.read();
+        self.metrics.set_unreachable(cluster, table.knows(cluster) && !(is_answered && table.has_ready_replica(cluster)));
+    }
+
     pub fn eject(&self, host: &HostName) {
         self.metrics.ejections.increment();
-        self.counts.lock().ejected.insert(host.clone(), Instant::now());
+        let ejected = &mut self.counts.lock().ejected;
+        ejected.retain(|_, since| since.elapsed() < EJECTION);
+        ejected.insert(host.clone(), Instant::now());
     }
 
     /// Avoids `host` for one cluster only. Returns `false` if the cluster avoided it already.

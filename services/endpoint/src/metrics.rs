@@ -1,17 +1,21 @@
 //! What an endpoint counts.
 
-use std::collections::HashSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Instant;
 
 use parking_lot::Mutex;
 use wheelhouse_base::ClusterId;
-use wheelhouse_runtime::metrics::{Counter, Gauge, Metrics};
+use wheelhouse_runtime::metrics::{Counter, Exposition, Gauge, Metrics};
+
+use crate::unreachable::Unreachable;
 
 #[derive(Clone)]
 pub struct EndpointMetrics {
     metrics: Metrics,
-    /// The clusters that have series.
-    clusters: Arc<Mutex<HashSet<ClusterId>>>,
+    /// Bytes in and out. `metrics` has room for only 10,000 clusters, and reads all their series to drop one.
+    clusters: Arc<Mutex<BTreeMap<ClusterId, (Counter, Counter)>>>,
+    unreachable: Arc<Mutex<Unreachable>>,
     /// Connections that are open.
     pub open: Gauge,
     /// Hosts whose routes stream is up.
@@ -31,11 +35,26 @@ impl EndpointMetrics {
             unready: metrics.counter("wheelhouse_endpoint_unready_connections_total", "Connections to a cluster without a ready replica.", &[]),
             metrics,
             clusters: Arc::default(),
+            unreachable: Arc::default(),
         }
     }
 
     pub fn render(&self) -> String {
-        self.metrics.render()
+        let mut page = Exposition(self.metrics.render());
+        // A copy, so that connections do not wait for the page.
+        let clusters = self.clusters.lock().clone();
+        page.family("wheelhouse_endpoint_bytes_total", "counter", "Bytes forwarded.");
+        for (cluster, (inbound, outbound)) in &clusters {
+            for (direction, bytes) in [("in", inbound), ("out", outbound)] {
+                page.sample("wheelhouse_endpoint_bytes_total", &[("cluster", cluster.as_str()), ("direction", direction)], bytes.value(), None);
+            }
+        }
+        let help = "Time for which all connections to a cluster have found no ready replica, for the ten longest.";
+        page.family("wheelhouse_endpoint_unreachable_seconds", "gauge", help);
+        for (cluster, time) in self.unreachable.lock().longest(Instant::now()) {
+            page.sample("wheelhouse_endpoint_unreachable_seconds", &[("cluster", cluster.as_str())], time.as_secs(), None);
+        }
+        page.0
     }
 
     /// A connection ended with this result: `ok`, `unknown_name`, `no_replica`, `limit`, `slow`, `plain_http`, `malformed`, `silent_host`,
@@ -47,19 +66,16 @@ impl EndpointMetrics {
 
     /// Bytes of one cluster, from clients and to clients.
     pub fn bytes(&self, cluster: &ClusterId) -> (Counter, Counter) {
-        self.clusters.lock().insert(cluster.clone());
-        let help = "Bytes forwarded.";
-        let of =
-            |direction| self.metrics.counter("wheelhouse_endpoint_bytes_total", help, &[("cluster", cluster.as_str()), ("direction", direction)]);
-        (of("in"), of("out"))
+        self.clusters.lock().entry(cluster.clone()).or_default().clone()
     }
 
-    /// Drops the series of all other clusters.
-    pub(crate) fn keep_clusters(&self, kept: &HashSet<&ClusterId>) {
-        self.clusters.lock().extract_if(|cluster| !kept.contains(cluster)).for_each(|cluster| self.drop_cluster(&cluster));
+    pub(crate) fn set_unreachable(&self, cluster: &ClusterId, is_unreachable: bool) {
+        let mut unreachable = self.unreachable.lock();
+        if is_unreachable { unreachable.failed(cluster, Instant::now()) } else { unreachable.forget(cluster) }
     }
 
     pub fn drop_cluster(&self, cluster: &ClusterId) {
-        self.metrics.drop_cluster(cluster.as_str());
+        self.clusters.lock().remove(cluster);
+        self.unreachable.lock().forget(cluster);
     }
 }

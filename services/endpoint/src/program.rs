@@ -14,7 +14,7 @@ use wheelhouse_runtime::{CertificateFiles, Metrics, Tasks, certificate_expiry, s
 use crate::config::Config;
 use crate::listener::{self, Endpoint, Limits};
 use crate::metrics::EndpointMetrics;
-use crate::{cluster_addresses, status, streams};
+use crate::{changes, cluster_addresses, status, streams};
 
 /// What is left after the drain is closed; the tasks themselves need no time.
 const GRACE: Duration = Duration::from_secs(1);
@@ -41,7 +41,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     };
     let files = CertificateFiles { certificate: config.credentials.join("tls.crt"), key: config.credentials.join("tls.key") };
     let identity = files.load().context("--credentials")?;
-    let tls = tls::client_config(&credential("ca.crt")?, Some(identity.clone()), &[ALPN])?;
+    let tls = tls::client_config(&credential("ca.crt")?, Some(identity.clone()), &[changes::ALPN, ALPN])?;
     let table = streams::load(&config.data_dir)?;
     anyhow::ensure!(
         table.hosts().next().is_some() || !config.hosts.is_empty(),

@@ -25,12 +25,12 @@ pub struct SilentHosts(Mutex<HashMap<HostName, watch::Sender<bool>>>);
 
 impl SilentHosts {
     pub fn set(&self, host: &HostName, silent: bool) {
-        self.state(host).send_if_modified(|state| std::mem::replace(state, silent) != silent);
+        self.0.lock().entry(host.clone()).or_default().send_if_modified(|state| std::mem::replace(state, silent) != silent);
     }
 
     /// Resolves when a connection to `host` should be closed. The connection sets `received` whenever the host sends on it.
     pub async fn until_dead(&self, host: &HostName, received: &AtomicBool) {
-        let mut silent = self.state(host).subscribe();
+        let mut silent = self.0.lock().entry(host.clone()).or_default().subscribe();
         while silent.wait_for(|silent| *silent).await.is_ok() {
             received.store(false, Ordering::Relaxed);
             let grace = GRACE + Duration::from_millis(RandomState::new().hash_one(host) % SPREAD_MILLIS);
@@ -40,8 +40,9 @@ impl SilentHosts {
         }
     }
 
-    fn state(&self, host: &HostName) -> watch::Sender<bool> {
-        self.0.lock().entry(host.clone()).or_default().clone()
+    /// Drops the entries that no connection uses, except those of other silent hosts.
+    pub fn forget(&self, forgotten: &HostName) {
+        self.0.lock().retain(|host, state| state.receiver_count() > 0 || (host != forgotten && *state.borrow()));
     }
 }
 
@@ -71,6 +72,12 @@ mod tests {
         assert!(timeout(3 * LONGEST, &mut dead).await.is_err(), "the host is back");
 
         hosts.set(&host, true);
+        hosts.forget(&host);
+        assert!(timeout(GRACE / 2, &mut dead).await.is_err(), "a forgotten host's connections get the same time");
         assert!(timeout(LONGEST, &mut dead).await.is_ok());
+
+        drop(dead);
+        ["a", "b"].into_iter().for_each(|name| hosts.forget(&name.parse().unwrap()));
+        assert!(hosts.0.lock().is_empty());
     }
 }

@@ -1,11 +1,12 @@
 //! One routes stream to every known host, and the table on disk.
 
-use std::collections::HashMap;
+use std::collections::HashSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
@@ -17,8 +18,10 @@ use wheelhouse_base::HostName;
 use wheelhouse_base::routes::{BEAT, MAX_LINE, RoutesLine, SILENCE, peers_server_name};
 use wheelhouse_runtime::Tasks;
 
+use crate::changes;
 use crate::listener::Endpoint;
-use crate::table::Table;
+use crate::saved::{self, FILE, Saver};
+use crate::table::{Edit, Outcome, Table};
 
 /// Connecting and TLS together.
 const CONNECT_TIME: Duration = Duration::from_secs(3);
@@ -54,23 +57,18 @@ pub enum TableError {
     },
 }
 
-const FILE: &str = "routes.json";
-
 /// The table as it was last kept; an empty one if there is none.
 pub fn load(data_dir: &Path) -> Result<Table, TableError> {
     let path = data_dir.join(FILE);
     match std::fs::read(&path) {
-        Ok(text) => serde_json::from_slice(&text).map_err(|source| TableError::Malformed { path, source }),
+        Ok(text) => {
+            let mut table = serde_json::from_slice(&text).map_err(|source| TableError::Malformed { path, source })?;
+            saved::replay(data_dir, &text, &mut table);
+            Ok(table)
+        }
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Table::default()),
         Err(source) => Err(TableError::Read { path, source }),
     }
-}
-
-fn save(data_dir: &Path, table: &Table) -> io::Result<()> {
-    let (path, fresh) = (data_dir.join(FILE), data_dir.join("routes.json.new"));
-    let text = serde_json::to_vec(table).map_err(io::Error::other)?;
-    std::fs::write(&fresh, text)?;
-    std::fs::rename(fresh, path)
 }
 
 /// Holds a stream to each of `seeds` and to every host that becomes known.
@@ -78,16 +76,25 @@ pub fn run(tasks: &Tasks, endpoint: Arc<Endpoint>, tls: Arc<ClientConfig>, seeds
     let server_name = ServerName::try_from(peers_server_name(&endpoint.base_domain)).map_err(|_| InvalidDomain(endpoint.base_domain.clone()))?;
     let (wanted, mut addresses) = mpsc::channel::<String>(QUEUE);
     let changed = Arc::new(Notify::new());
-    let follow = Follow { endpoint: Arc::clone(&endpoint), connector: TlsConnector::from(tls), server_name, wanted, changed: Arc::clone(&changed) };
+    let saver = Arc::new(Saver::new(data_dir));
+    let follow = Follow {
+        endpoint: Arc::clone(&endpoint),
+        connector: TlsConnector::from(tls),
+        server_name,
+        wanted,
+        changed: Arc::clone(&changed),
+        saver: Arc::clone(&saver),
+        seeds: seeds.clone(),
+        followed: Arc::default(),
+    };
     let known: Vec<String> = endpoint.table.read().hosts().map(|h| h.peers.clone()).collect();
 
     let (mut stop, inner) = (tasks.stop_signal(), tasks.clone());
     tasks.spawn("route-streams", async move {
-        let mut streams: HashMap<String, ()> = HashMap::new();
         let mut fresh: Vec<String> = seeds.into_iter().chain(known).collect();
         loop {
             for address in fresh.drain(..) {
-                if streams.insert(address.clone(), ()).is_none() {
+                if follow.followed.lock().insert(address.clone()) {
                     inner.spawn("route-stream", follow.clone().run(address, inner.stop_signal()));
                 }
             }
@@ -100,25 +107,34 @@ pub fn run(tasks: &Tasks, endpoint: Arc<Endpoint>, tls: Arc<ClientConfig>, seeds
 
     let mut stop = tasks.stop_signal();
     tasks.spawn("table-keeper", async move {
+        let mut has_saved = false;
         while stop.or(changed.notified()).await.is_some() {
-            let table = endpoint.table.read().clone();
-            endpoint.metrics.keep_clusters(&table.clusters().collect());
-            if let Err(error) = save(&data_dir, &table) {
-                tracing::warn!(%error, "failed to save the routing table");
-            }
-            if stop.or(tokio::time::sleep(SAVE_PAUSE)).await.is_none() {
-                return;
-            }
+            save(&saver, &endpoint).await;
+            has_saved = true;
+            stop.or(tokio::time::sleep(SAVE_PAUSE)).await;
+        }
+        // The next process may be an earlier build, which does not read the journal.
+        if has_saved {
+            saver.end_journal();
+            save(&saver, &endpoint).await;
         }
     });
     Ok(())
+}
+
+/// On a thread of its own, so that a slow disk delays no connection.
+async fn save(saver: &Arc<Saver>, endpoint: &Arc<Endpoint>) {
+    let (saver, endpoint) = (Arc::clone(saver), Arc::clone(endpoint));
+    if let Ok(Err(error)) = tokio::task::spawn_blocking(move || saver.save(&endpoint.table)).await {
+        tracing::warn!(%error, "failed to save the routing table");
+    }
 }
 
 #[derive(Debug, thiserror::Error)]
 #[error("{0:?} is not a domain name")]
 pub struct InvalidDomain(String);
 
-/// One stream, connected again whenever it ends.
+/// One stream, connected again whenever it ends, until its host has left the service.
 #[derive(Clone)]
 struct Follow {
     endpoint: Arc<Endpoint>,
@@ -126,6 +142,10 @@ struct Follow {
     server_name: ServerName<'static>,
     wanted: mpsc::Sender<String>,
     changed: Arc<Notify>,
+    saver: Arc<Saver>,
+    seeds: Vec<String>,
+    /// The addresses that have a task.
+    followed: Arc<Mutex<HashSet<String>>>,
 }
 
 impl Follow {
@@ -146,6 +166,9 @@ impl Follow {
                 tracing::info!(host = %address, %error, "routes stream disconnected");
                 last_error = error;
             }
+            if self.unfollow_if_removed(&address) {
+                return;
+            }
             let pause = if self.is_known(&address) { RETRY } else { RETRY_UNKNOWN };
             if stop.or(tokio::time::sleep(pause)).await.is_none() {
                 return;
@@ -159,6 +182,13 @@ impl Follow {
         table.fresh_hosts() == 0 || table.hosts().any(|h| h.peers == address)
     }
 
+    /// Returns whether the address is no longer followed. It is followed again when a host lists it.
+    fn unfollow_if_removed(&self, address: &str) -> bool {
+        // Held, so that a host that is listed right now gets a new task.
+        let mut followed = self.followed.lock();
+        !self.seeds.iter().any(|seed| seed == address) && !self.endpoint.table.read().mentions(address) && followed.remove(address)
+    }
+
     async fn stream(&self, address: &str, host: &mut Option<HostName>) -> io::Result<()> {
         let connecting = async {
             let tcp = TcpStream::connect(address).await?;
@@ -166,6 +196,8 @@ impl Follow {
             self.connector.connect(self.server_name.clone(), tcp).await
         };
         let stream = timeout(CONNECT_TIME, connecting).await.map_err(|_| io::ErrorKind::TimedOut)??;
+        let sends_changes = stream.get_ref().1.alpn_protocol() == Some(changes::ALPN);
+        let mut incarnation = String::new();
         let mut reader = BufReader::new(stream);
         let mut line = Vec::new();
         loop {
@@ -175,10 +207,16 @@ impl Follow {
             if read == 0 || line.last() != Some(&b'\n') {
                 return Err(io::ErrorKind::UnexpectedEof.into());
             }
-            if line.len() > 1 {
-                let report: RoutesLine = serde_json::from_slice(&line).map_err(io::Error::other)?;
-                *host = Some(report.routes.host.name.clone());
-                self.take(report).await;
+            if line.len() == 1 {
+                continue;
+            }
+            if let Some(host) = host.as_ref().filter(|_| sends_changes) {
+                let change = serde_json::from_slice(&line).map_err(io::Error::other)?;
+                self.take(host, |table| table.take_change(host, &incarnation, change)).await?;
+            } else {
+                let RoutesLine { routes, nodes } = serde_json::from_slice(&line).map_err(io::Error::other)?;
+                incarnation.clone_from(&routes.incarnation);
+                self.take(host.insert(routes.host.name.clone()), |table| Some(table.take_report(&routes, &nodes))).await?;
             }
         }
     }
@@ -196,22 +234,31 @@ impl Follow {
         Ok(length)
     }
 
-    async fn take(&self, RoutesLine { routes, nodes }: RoutesLine) {
-        self.endpoint.readmit(&routes.host.name);
-        self.endpoint.silent.set(&routes.host.name, false);
-        let addresses: Vec<String> = {
+    /// Fails if `update` does. The stream then starts again with a whole report.
+    async fn take(&self, host: &HostName, update: impl FnOnce(&mut Table) -> Option<Outcome>) -> io::Result<()> {
+        self.endpoint.readmit(host);
+        self.endpoint.silent.set(host, false);
+        let Outcome { edits, gone } = {
             let mut table = self.endpoint.table.write();
-            if table.report_with_nodes(routes, nodes) {
-                self.endpoint.table_changed.notify_one();
-                self.changed.notify_one();
-            }
-            table.hosts().map(|h| h.peers.clone()).collect()
+            let outcome = update(&mut table).ok_or_else(|| io::Error::other("the change refers to a report that the table lacks"))?;
+            self.saver.note(&outcome.edits);
+            outcome
         };
         self.count();
-        for address in addresses {
-            // The receiver ends only with the endpoint.
-            let _ = self.wanted.send(address).await;
+        gone.iter().for_each(|cluster| self.endpoint.metrics.drop_cluster(cluster));
+        if !edits.is_empty() {
+            self.endpoint.table_changed.notify_one();
+            self.changed.notify_one();
         }
+        for edit in edits {
+            match edit {
+                // The receiver ends only with the endpoint.
+                Edit::Known(known) => drop(self.wanted.send(known.peers).await),
+                Edit::Forgotten(host) => self.endpoint.silent.forget(&host),
+                Edit::Report(..) => {}
+            }
+        }
+        Ok(())
     }
 
     fn count(&self) {

@@ -4,11 +4,19 @@
 //! flows from what was last known. Fresh and ready replicas come first, then stale ones, then those that said they are not ready: the last
 //! resort costs one failed connection and may be right.
 
+mod edit;
+mod index;
+#[cfg(test)]
+mod simulation;
+
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
-use wheelhouse_base::routes::{HostRoutes, KnownHost};
+use wheelhouse_base::routes::{HostRoutes, KnownHost, ReplicaRoute};
 use wheelhouse_base::{ClusterId, HostName, ReplicaId};
+
+pub(crate) use self::edit::{Edit, Outcome};
 
 /// What a server name asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,15 +62,21 @@ enum Standing {
 
 /// Everything that hosts have said.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
+#[serde(rename_all = "camelCase", from = "edit::Stored")]
 pub struct Table {
     reports: BTreeMap<HostName, Report>,
     /// Hosts that others know, with or without a report of their own.
     hosts: BTreeMap<HostName, KnownHost>,
+    #[serde(skip)]
+    index: index::Index,
+    /// Whether `hosts` must be compared with the list of the next host that reports.
+    #[serde(skip)]
+    hosts_may_differ: bool,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Report {
+    /// Its replicas are sorted by cluster and id.
     routes: HostRoutes,
     /// The sizes of its large clusters.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -79,6 +93,16 @@ impl Report {
     fn is_heard(&self) -> bool {
         self.fresh && !self.late
     }
+
+    fn replicas_of<'a>(&'a self, cluster: &'a ClusterId) -> impl Iterator<Item = &'a ReplicaRoute> {
+        let order = move |replica: &ReplicaRoute| {
+            #[cfg(test)]
+            simulation::READ.set(simulation::READ.get() + 1);
+            replica.cluster.cmp(cluster)
+        };
+        let first = self.routes.replicas.partition_point(|replica| order(replica).is_lt());
+        self.routes.replicas[first..].iter().take_while(move |replica| order(replica).is_eq())
+    }
 }
 
 impl Table {
@@ -89,26 +113,14 @@ impl Table {
 
     /// Like [`Table::report`], with the number of nodes in each of the host's large clusters.
     pub fn report_with_nodes(&mut self, routes: HostRoutes, nodes: BTreeMap<ClusterId, u64>) -> bool {
-        for known in routes.hosts.iter().chain([&routes.host]) {
-            self.hosts.insert(known.name.clone(), known.clone());
-        }
-        // A host that everybody else has forgotten is forgotten here too, unless it speaks for itself.
-        let said: Vec<&HostName> = routes.hosts.iter().map(|h| &h.name).collect();
-        if !said.is_empty() {
-            let reports = &self.reports;
-            self.hosts.retain(|name, _| said.contains(&name) || *name == routes.host.name || reports.get(name).is_some_and(|r| r.fresh));
-        }
-        let name = routes.host.name.clone();
-        let old = self.reports.insert(name, Report { routes: routes.clone(), nodes: nodes.clone(), fresh: true, late: false });
-        let hosts = &self.hosts;
-        self.reports.retain(|name, _| hosts.contains_key(name));
-        old.is_none_or(|old| old.routes != routes || old.nodes != nodes)
+        !self.take_report(&routes, &nodes).edits.is_empty()
     }
 
     /// The host's stream ended.
     pub fn lost(&mut self, host: &HostName) {
         if let Some(report) = self.reports.get_mut(host) {
             report.fresh = false;
+            self.hosts_may_differ = true;
         }
     }
 
@@ -129,6 +141,11 @@ impl Table {
         self.hosts.values()
     }
 
+    /// Whether a host has this peers address, in the table or in any host's list.
+    pub(crate) fn mentions(&self, address: &str) -> bool {
+        self.hosts().chain(self.reports.values().flat_map(|report| &report.routes.hosts)).any(|host| host.peers == address)
+    }
+
     /// Hosts whose stream is up.
     pub fn fresh_hosts(&self) -> usize {
         self.reports.values().filter(|r| r.fresh).count()
@@ -139,14 +156,20 @@ impl Table {
         self.reports.values().flat_map(|report| &report.routes.replicas).map(|replica| &replica.cluster)
     }
 
+    /// The cluster that has this loopback address.
+    pub(crate) fn cluster_at(&self, address: IpAddr) -> Option<ClusterId> {
+        let IpAddr::V4(v4) = address.to_canonical() else { return None };
+        wheelhouse_pki::cluster_at(address, self.index.clusters_at(v4).iter())
+    }
+
     /// The number of nodes that the cluster's limits follow; 0 for a small cluster.
     pub fn nodes(&self, cluster: &ClusterId) -> u64 {
-        self.reports.values().filter_map(|report| report.nodes.get(cluster)).copied().max().unwrap_or(0)
+        self.reports_of(cluster).filter_map(|report| report.nodes.get(cluster)).copied().max().unwrap_or(0)
     }
 
     /// Whether any host has the cluster.
     pub fn knows(&self, cluster: &ClusterId) -> bool {
-        self.replicas(cluster).next().is_some()
+        !self.index.hosts(cluster).is_empty()
     }
 
     /// Whether a host that is heard has a ready replica of the cluster.
@@ -154,9 +177,18 @@ impl Table {
         self.replicas(cluster).any(|(standing, _)| standing == Standing::Ready)
     }
 
+    /// Whether the candidate is ready, and its host is heard.
+    pub(crate) fn is_ready(&self, cluster: &ClusterId, candidate: &Candidate) -> bool {
+        self.replicas(cluster).any(|(standing, other)| standing == Standing::Ready && other == *candidate)
+    }
+
+    fn reports_of(&self, cluster: &ClusterId) -> impl Iterator<Item = &Report> {
+        self.index.hosts(cluster).iter().filter_map(|host| self.reports.get(host))
+    }
+
     fn replicas<'a>(&'a self, cluster: &'a ClusterId) -> impl Iterator<Item = (Standing, Candidate)> + 'a {
-        self.reports.values().flat_map(move |report| {
-            report.routes.replicas.iter().filter(move |r| r.cluster == *cluster).map(move |replica| {
+        self.reports_of(cluster).flat_map(move |report| {
+            report.replicas_of(cluster).map(move |replica| {
                 let standing = match (replica.ready && !report.routes.draining, report.is_heard()) {
                     (true, true) => Standing::Ready,
                     (true, false) => Standing::Stale,
@@ -186,7 +218,6 @@ impl Table {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use wheelhouse_base::routes::ReplicaRoute;
 
     const CLUSTER: &str = "c-aaaaaaaaaa";
 

@@ -4,6 +4,7 @@
 //! |---|---|---|
 //! | `wheelhouse-raft/1` | hosts | frames between replicas |
 //! | `wheelhouse-routes/1` | endpoints, hosts | the routes stream |
+//! | `wheelhouse-routes/2` | endpoints, hosts | the same, with only the changes after its first line |
 //! | `wheelhouse-node/1` | hosts | a connection to a node, through a tunnel that is here |
 //! | `wheelhouse-calls/1` | hosts | requests and responses, routed by path |
 //! | `wheelhouse-witness/1` | hosts | how far their databases have come |
@@ -22,6 +23,7 @@ use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 use wheelhouse_apiserver::{ApiServer, ConnectionInfo, serve_connection};
 use wheelhouse_base::{ClusterId, routes};
+use wheelhouse_endpoint::changes;
 use wheelhouse_runtime::tls::{self, CertificateSlot, TlsError};
 use wheelhouse_runtime::{Tasks, boxed};
 
@@ -67,7 +69,7 @@ impl PeersPort {
         joined: Box<dyn Fn(wheelhouse_base::routes::KnownHost) + Send + Sync>,
     ) -> Result<Self, TlsError> {
         let authority = registrar.authority.certificate_pem();
-        let base = [transport::ALPN, routes::ALPN, node_peers::ALPN, join::ALPN, witness::ALPN, peer_calls::ALPN];
+        let base = [transport::ALPN, changes::ALPN, routes::ALPN, node_peers::ALPN, join::ALPN, witness::ALPN, peer_calls::ALPN];
         let without_api = tls::joining_server_config(certificate.clone(), &authority, &base)?;
         let with_api = tls::joining_server_config(certificate, &authority, &[base.as_slice(), &[H2]].concat())?;
         Ok(Self { transport, routes, registrar, serving, calls, joined, with_api, without_api })
@@ -116,6 +118,7 @@ impl PeersPort {
             (transport::ALPN, Peer::Host(host)) => self.transport.read_from(host, boxed::tls_stream(stream.into())).await,
             (witness::ALPN, Peer::Host(_)) => self.transport.witness.serve(stream).await,
             (routes::ALPN, Peer::Host(_) | Peer::Endpoint) => self.routes.stream(stream).await,
+            (changes::ALPN, Peer::Host(_) | Peer::Endpoint) => self.routes.stream_changes(stream).await,
             (node_peers::ALPN, Peer::Host(_)) => node_peers::serve(stream, &self.serving).await,
             (peer_calls::ALPN, Peer::Host(host)) => Arc::clone(&self.calls).accept(host, stream).await,
             (join::ALPN, _) => self.registrar.serve(stream, self.routes.hosts(), |host| (self.joined)(host)).await,

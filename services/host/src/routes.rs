@@ -10,6 +10,7 @@ use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::sync::watch;
 use wheelhouse_base::routes::{BEAT, HostRoutes, KnownHost, ReplicaRoute, RoutesLine};
 use wheelhouse_base::{ClusterId, HostName, ReplicaId};
+use wheelhouse_endpoint::changes::Encoder;
 
 /// A burst of changes (a start, an election in many groups) goes out as one line.
 const GATHER: Duration = Duration::from_millis(10);
@@ -89,7 +90,21 @@ impl Routes {
     }
 
     /// Writes every state to one reader until it leaves.
-    pub async fn stream(&self, mut to: impl AsyncWrite + AsyncRead + Unpin) -> io::Result<()> {
+    pub async fn stream(&self, to: impl AsyncWrite + AsyncRead + Unpin) -> io::Result<()> {
+        self.write_lines(to, |line| serde_json::to_vec(&line)).await
+    }
+
+    /// Writes the present state, and then only what changes.
+    pub(crate) async fn stream_changes(&self, to: impl AsyncWrite + Unpin) -> io::Result<()> {
+        let mut encoder = Encoder::default();
+        self.write_lines(to, move |line| encoder.encode(line)).await
+    }
+
+    async fn write_lines(
+        &self,
+        mut to: impl AsyncWrite + Unpin,
+        mut encode: impl FnMut(RoutesLine) -> serde_json::Result<Vec<u8>>,
+    ) -> io::Result<()> {
         let mut updates = self.0.subscribe();
         updates.mark_changed();
         loop {
@@ -100,7 +115,7 @@ impl Routes {
                     tokio::time::sleep(GATHER).await;
                     let routes = updates.borrow_and_update().clone();
                     let nodes = self.2.lock().clone();
-                    let mut line = serde_json::to_vec(&RoutesLine { routes, nodes })?;
+                    let mut line = encode(RoutesLine { routes, nodes })?;
                     line.push(b'\n');
                     line
                 }
@@ -160,5 +175,23 @@ mod tests {
         assert!(second.draining && second.replicas[0].ready);
         assert_eq!(lines.next_line().await.unwrap().unwrap(), "", "a beat when nothing changes");
         writing.abort();
+    }
+
+    #[tokio::test]
+    async fn readers_of_changes_get_only_what_changed() {
+        let host = KnownHost { name: "a".parse().unwrap(), clients: "a:1".into(), peers: "a:2".into() };
+        let routes = Routes::new(host.clone(), "1".into(), vec![host]);
+        routes.set_replicas(&BTreeMap::from([((ClusterId::system(), ReplicaId(1)), (true, false))]));
+        let (ours, theirs) = tokio::io::duplex(1 << 20);
+        let reading = async {
+            let mut lines = BufReader::new(theirs).lines();
+            let first: HostRoutes = serde_json::from_str(&lines.next_line().await.unwrap().unwrap()).unwrap();
+            routes.drain();
+            (first.replicas.len(), lines.next_line().await.unwrap().unwrap())
+        };
+        tokio::select! {
+            ended = routes.stream_changes(ours) => panic!("the stream ended: {ended:?}"),
+            read = reading => assert_eq!(read, (1, r#"{"draining":true}"#.to_owned())),
+        }
     }
 }
