@@ -11,6 +11,7 @@
 pub mod agent_upgrade;
 pub mod bootstrap;
 pub mod capacity;
+pub mod census;
 pub mod client_secrets;
 pub mod cluster;
 pub mod effects;

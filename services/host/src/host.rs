@@ -13,7 +13,7 @@ pub(crate) mod transfers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant, SystemTime};
 
 use futures::StreamExt;
@@ -27,6 +27,7 @@ use wheelhouse_backup::{Backups, Service};
 use wheelhouse_base::{Clock, ClusterId, SystemClock};
 use wheelhouse_client::{Client, ClientError, PatchKind};
 use wheelhouse_controllers::Selection;
+use wheelhouse_fleet::census::Census;
 use wheelhouse_fleet::cluster::Settings;
 use wheelhouse_fleet::effects::unwrap_bundle;
 use wheelhouse_fleet::host::Patience;
@@ -104,6 +105,8 @@ pub struct Host {
     /// What backups and audit logs are given of this host.
     pub(crate) service: Arc<Service>,
     pub(crate) audit: Arc<HostAudit>,
+    /// Alive while this host leads the system cluster.
+    pub(crate) census: Mutex<Weak<Census>>,
     tenant: Profiled,
     own: Profiled,
     /// Started with the first leadership of the system cluster; nobody else needs keys.
@@ -266,6 +269,7 @@ impl Host {
             tenant: Profiled::new(Registry::new(Profile::Tenant), &egress),
             own: Profiled::new(system_registry(), &egress),
             egress,
+            census: Mutex::default(),
             key_pool: OnceLock::new(),
             replicas: Mutex::default(),
             unreadable: Mutex::default(),
@@ -355,7 +359,7 @@ impl Host {
         let now = Instant::now();
         let retry_in = self.restarts.lock().schedule(name, now);
         tracing::error!(replica = name, cause, ?retry_in, "replica failed; restarting it");
-        self.metrics.counter("wheelhouse_host_replica_faults_total", "Faults and failed starts of replicas.", &[]).increment();
+        capacity::replica_faults(&self.metrics).increment();
         Entry::Faulted { cause, restart_at: now + retry_in }
     }
 

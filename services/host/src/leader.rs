@@ -18,6 +18,7 @@ use wheelhouse_controllers::effects::{CertificateEffects, EffectHandler, NoEffec
 use wheelhouse_controllers::feed::Consumer;
 use wheelhouse_controllers::{Controllers, catalog};
 use wheelhouse_fleet::bootstrap::{self as fleet, Wanted};
+use wheelhouse_fleet::census::Census;
 use wheelhouse_fleet::effects::FleetEffects;
 use wheelhouse_fleet::names::{BUNDLE_KEY, BUNDLE_TYPE, CLUSTER_LABEL, bundle_name};
 use wheelhouse_fleet::notifications;
@@ -175,6 +176,11 @@ impl LeaderContext {
         controllers.consumers.extend(scheduler.iter().map(|s| Arc::clone(s) as Arc<dyn Consumer>));
         let notifications = self.is_system().then(|| notifications::Driver::new(Arc::new(SystemClock)));
         controllers.consumers.extend(notifications.iter().map(|driver| Arc::clone(driver) as Arc<dyn Consumer>));
+        if self.is_system() {
+            let census = Census::new(Arc::new(SystemClock));
+            *self.host.census.lock() = Arc::downgrade(&census);
+            controllers.consumers.push(census);
+        }
         let (views, backlog, running) = controllers.prepare_with_backlog(Some(self.replica.server.cpu().clone()), stopped_at, standby);
         backlog.count_into(&measured.controllers);
         let notifying = notifications.map(|driver| Box::pin(self.notify(driver, views.clone())));

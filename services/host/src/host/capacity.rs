@@ -8,6 +8,7 @@ use wheelhouse_client::kubeconfig::Connection;
 use wheelhouse_fleet::capacity::{Machine, REPLICA_BYTES, SMALL_CLUSTER_BYTES};
 use wheelhouse_pki::{CertificateInfo, certificates_from_pem};
 use wheelhouse_rocks::HostDisk;
+use wheelhouse_runtime::metrics::Counter;
 use wheelhouse_runtime::{Metrics, certificate_expiry, telemetry};
 
 use crate::host::Host;
@@ -58,6 +59,10 @@ pub(crate) fn measure_syncs(disk: &HostDisk, metrics: &Metrics) {
     disk.observe_syncs(move |took| syncs.observe(took.as_secs_f64()));
 }
 
+pub(crate) fn replica_faults(metrics: &Metrics) -> Counter {
+    metrics.counter("wheelhouse_host_replica_faults_total", "Faults and failed starts of replicas.", &[])
+}
+
 /// Fills `metrics`, which must be new for each scrape so that clusters that have left disappear.
 pub(crate) fn report(host: &Host, metrics: &Metrics) {
     let disk = host.groups.disk();
@@ -67,6 +72,12 @@ pub(crate) fn report(host: &Host, metrics: &Metrics) {
         metrics.gauge("wheelhouse_host_disk_reserve_bytes", "Free space below which writes are refused.", &[]).set(disk.reserve() as f64);
     }
     report_certificates(host, metrics);
+    // Prometheus sees the first faults as an increase only if the counter began at zero.
+    replica_faults(&host.metrics);
+    let census = host.census.lock().upgrade();
+    if let Some(census) = census {
+        census.export(metrics);
+    }
     for replica in host.running().values() {
         let (orders, cluster) = (replica.orders(), ("cluster", replica.id.cluster.as_str()));
         let spec = orders.borrow();
