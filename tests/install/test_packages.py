@@ -120,6 +120,7 @@ class Packages(unittest.TestCase):
         folder = self.server.root / "usr/share/wheelhouse/monitoring"
         urls = [f"http://{target}/metrics" for target in re.findall(r"127\.0\.0\.1:\d+", (folder / "prometheus.yaml").read_text())]
         metrics = monitoring.exported(self.server.run_outside("curl", "--disable", "--silent", "--fail", "--fail-early", *urls))
+        metrics = monitoring.ONLY_IN_FAULTS | monitoring.recorded(folder) | metrics
         for query in monitoring.queries(folder):
             self.assertEqual(monitoring.unknown_names(query, metrics), set(), query)
 
