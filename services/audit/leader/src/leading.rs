@@ -288,6 +288,10 @@ impl Leader for LogLeader {
         leading.members_head(&self.owner.log(&leading.replica.id.cluster)).await
     }
 
+    async fn copied_at(&self) -> Option<Timestamp> {
+        self.leading.upgrade()?.members_copied_at().await
+    }
+
     async fn describe(&self, loss: &Loss) -> Vec<Event> {
         if matches!(loss.cause, Cause::Gone)
             && let Some(leading) = self.leading.upgrade()

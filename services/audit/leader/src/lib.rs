@@ -37,6 +37,7 @@ mod reserve;
 mod roster;
 mod routes;
 mod spools;
+mod stamp;
 mod support;
 #[cfg(test)]
 mod tests;
@@ -91,6 +92,8 @@ pub struct HostAudit {
     claimed: tokio::sync::OnceCell<()>,
     /// True once the bucket is known to have no conditional writes.
     off: watch::Sender<bool>,
+    /// `None` without an archive.
+    continuity: Option<stamp::Continuity>,
 }
 
 /// One replica's part.
@@ -116,6 +119,7 @@ impl HostAudit {
         background: Tasks,
         spare_bytes: Box<dyn Fn() -> u64 + Send + Sync>,
     ) -> Arc<Self> {
+        let continuity = service.backups.is_some().then(|| stamp::Continuity::renew(&service.data_dir, service.clock.now()));
         Arc::new(Self {
             service,
             peers,
@@ -128,6 +132,7 @@ impl HostAudit {
             spare: Arc::new(reserve::Spare(spare_bytes)),
             claimed: Default::default(),
             off: Default::default(),
+            continuity,
         })
     }
 

@@ -6,6 +6,7 @@
 //! | `/audit/replica` | the leader, a replica's host | the replica's id | a [`Presence`] |
 //! | `/audit/emptied` | a replica that leaves, the leader | the replica's id | empty, once it is noted |
 //! | `/audit/head` | a new leader, a member's host | the log's id | the last sequence stored there |
+//! | `/audit/head` | the same | empty, which older builds refuse | the [`Continuity`] of its disk |
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,6 +24,7 @@ use wheelhouse_kinds::fleet::ControlPlaneReplica;
 use wheelhouse_store::Store;
 
 use crate::calls::{Call, CallError, Peers, Refusal};
+use crate::stamp::Continuity;
 use crate::{HostAudit, Leading, Owner, ReplicaAudit, destinations};
 
 const BATCH: &str = "/audit/batch";
@@ -138,6 +140,11 @@ impl Leading {
     pub(super) async fn head_at(&self, log: &LogId, at: &HostName) -> Option<u64> {
         serde_json::from_slice(&self.host.peers.call(at, HEAD, &self.replica.id.cluster, log.to_string().into(), HEAD_TIMEOUT).await.ok()?).ok()
     }
+
+    /// Asks the host `at` about its disk. `None` if it does not answer.
+    pub(super) async fn continuity_at(&self, at: &HostName) -> Option<Continuity> {
+        serde_json::from_slice(&self.host.peers.call(at, HEAD, &self.replica.id.cluster, Bytes::new(), HEAD_TIMEOUT).await.ok()?).ok()
+    }
 }
 
 impl HostAudit {
@@ -148,6 +155,7 @@ impl HostAudit {
                 BATCH => receive_batch(replicas, &call).await,
                 REPLICA => Ok(serde_json::to_vec(&own_presence(self, replicas, &call.cluster, replica_id(&call)?).await).unwrap_or_default().into()),
                 EMPTIED => note_emptied(replicas, &call).await,
+                HEAD if call.body.is_empty() => Ok(serde_json::json!(self.continuity).to_string().into()),
                 HEAD => own_head(self, replicas, &call),
                 destinations::STATUS => Ok(destinations::own_status(self, &String::from_utf8_lossy(&call.body))),
                 _ => Err(Refusal::new(StatusCode::NOT_IMPLEMENTED, "unknown call")),

@@ -48,6 +48,7 @@
 //!
 //! A recovery, or a change of the archive's location, may continue on an earlier copy, with no spool
 //! that knows better. Both raise the bucket's *sequence floor* to the time, and every log skips to it.
+//! So does a log whose replicas have all started from copies of their disks ([`Leader::copied_at`]).
 
 mod block;
 mod catalog;

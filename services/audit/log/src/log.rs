@@ -93,6 +93,11 @@ impl Tail {
         if next < self.floor { self.floor.max(now.as_micros().cast_unsigned()) } else { next }
     }
 
+    /// Whether a leader has continued the log since a time. An event from the future proves nothing.
+    pub(crate) fn has_continued(&self, since: Timestamp, now: Timestamp) -> bool {
+        self.progress.streams.iter().any(|stream| since < stream.latest && stream.latest <= now)
+    }
+
     /// Starts a new chain above every sequence that the unreadable end of the old one can have used.
     fn after_loss(lost: Place, now: Timestamp) -> Self {
         let place = Place { sequence: now.as_micros().cast_unsigned().max(lost.sequence), number: lost.number + 1 };

@@ -50,7 +50,7 @@ impl fmt::Display for Cause {
             Self::Damaged => f.write_str("a file of the replica's audit spool is damaged; its events are missing"),
             Self::Dropped { events } => write!(f, "the replica's audit spool had no room; events dropped: {events}"),
             Self::Bucket => f.write_str("the bucket has lost a part of this log; earlier events are missing"),
-            Self::Copy => f.write_str("the service was recovered or its archive moved; the last events before that may be missing"),
+            Self::Copy => f.write_str("the service was recovered or put back, or its archive moved; the last events before that may be missing"),
         }
     }
 }

@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout_at};
 use wheelhouse_archive::ArchiveError;
-use wheelhouse_base::{Backoff, Clock};
+use wheelhouse_base::{Backoff, Clock, Timestamp};
 use wheelhouse_runtime::Tasks;
 
 use self::inbox::Inbox;
@@ -46,6 +46,12 @@ pub trait Leader: Send + Sync + 'static {
     /// that ends below it has gone back.
     async fn known_head(&self) -> u64 {
         0
+    }
+
+    /// When the members started from copies of their disks, if all that answer did. The bucket and [`Self::known_head`] may have gone back
+    /// with them.
+    async fn copied_at(&self) -> Option<Timestamp> {
+        None
     }
 
     /// The events that record a loss, or none to excuse it. It may be called again for the same loss.
@@ -249,8 +255,11 @@ impl Shared {
 
     async fn first_tail(&self) -> Result<Tail, ArchiveError> {
         // Asked first, so that another leader's new segment does not look lost.
-        let head = self.leader.known_head().await;
-        let tail = self.log.tail(None, self.clock.now()).await?;
+        let (head, copied_at) = tokio::join!(self.leader.known_head(), self.leader.copied_at());
+        let mut tail = self.log.tail(None, self.clock.now()).await?;
+        if let Some(copied_at) = copied_at.filter(|at| !tail.has_continued(*at, self.clock.now())) {
+            tail.floor = tail.floor.max(copied_at.as_micros().cast_unsigned());
+        }
         Ok(if tail.first(self.clock.now()) <= head { Tail { is_lost: true, floor: head.saturating_add(1), ..tail } } else { tail })
     }
 

@@ -30,7 +30,7 @@ pub struct Host {
     pub audit: Arc<HostAudit>,
     running: Mutex<Option<Arc<ReplicaAudit>>>,
     leading: Mutex<Option<Tasks>>,
-    _data_dir: TempDir,
+    data_dir: TempDir,
 }
 
 struct Link {
@@ -43,13 +43,24 @@ struct Defaults(watch::Sender<Arc<AuditPolicy>>, watch::Sender<Arc<Destinations>
 
 impl Network {
     pub fn add(self: &Arc<Self>, world: &World, name: &str, has_archive: bool) -> Arc<Host> {
+        self.add_in(tempfile::tempdir().unwrap(), world, name, has_archive)
+    }
+
+    /// Replaces a stopped host by one whose data directory is a copy.
+    pub fn add_copy(self: &Arc<Self>, world: &World, name: &str, original: &Host) -> Arc<Host> {
         let data_dir = tempfile::tempdir().unwrap();
+        let copied = std::process::Command::new("cp").arg("-aT").args([original.data_dir.path(), data_dir.path()]).status().unwrap();
+        assert!(copied.success());
+        self.add_in(data_dir, world, name, true)
+    }
+
+    fn add_in(self: &Arc<Self>, data_dir: TempDir, world: &World, name: &str, has_archive: bool) -> Arc<Host> {
         let link = Arc::new(Link { network: Arc::clone(self), from: name.parse().unwrap() });
         let policy = Object::new("AuditPolicy", "", "", Default::default());
         let accounts = Arc::new(Defaults(watch::Sender::new(Arc::new(policy)), watch::Sender::new(Arc::new(Destinations::empty("a")))));
         let service = world.service(data_dir.path(), has_archive);
         let audit = HostAudit::new(service, link, accounts, Egress::default(), Tasks::new(name), Box::new(|| u64::MAX));
-        let host = Arc::new(Host { audit, running: Mutex::default(), leading: Mutex::default(), _data_dir: data_dir });
+        let host = Arc::new(Host { audit, running: Mutex::default(), leading: Mutex::default(), data_dir });
         self.hosts.lock().insert(name.parse().unwrap(), Arc::downgrade(&host));
         host
     }
