@@ -19,6 +19,7 @@ use wheelhouse_kinds::fleet::tenant::Quota;
 use wheelhouse_kinds::fleet::{API_VERSION, GROUP, Tenant};
 use wheelhouse_mvcc::{EventKind, KeyRange, KeyValue, Snapshot};
 
+use crate::ledger::Ledger;
 use crate::{Leading, Owner};
 
 const RETRY: Duration = Duration::from_secs(5);
@@ -41,31 +42,35 @@ struct Standing {
 impl Leading {
     /// Runs until it is dropped.
     pub(super) async fn log_account_changes(&self) {
-        let first = Logged::of(&self.replica.store.snapshot());
+        let (first, mut logged) = (Logged::of(&self.replica.store.snapshot()), None);
         loop {
-            let Err(error) = self.follow_tenants(&first).await;
+            let Err(error) = self.follow_tenants(&first, &mut logged).await;
             tracing::debug!(%error, "failed to record the changes of accounts' quotas and suspensions; retrying");
             sleep(RETRY).await;
         }
     }
 
-    /// `first` counts as logged if no leader has done this before.
-    async fn follow_tenants(&self, first: &Logged) -> anyhow::Result<Infallible> {
-        let ledger = self.edit_ledger(|ledger| _ = ledger.standings.get_or_insert_with(|| Box::new(first.clone()))).await?;
-        let (mut logged, state) = (ledger.standings.unwrap_or_default(), self.replica.store.snapshot());
+    /// `first` counts as logged if no leader has done this before. `known` outlives an attempt, so a failed save repeats no event.
+    async fn follow_tenants(&self, first: &Logged, known: &mut Option<Box<Logged>>) -> anyhow::Result<Infallible> {
+        let catch_up = |ledger: &mut Ledger| ledger.standings = known.clone().or(ledger.standings.take()).or_else(|| Some(Box::new(first.clone())));
+        let saved = self.edit_ledger(catch_up).await?.standings;
+        let (logged, state) = (known.insert(saved.unwrap_or_default()), self.replica.store.snapshot());
         logged.revision = logged.revision.max(state.history_start().saturating_sub(1)).min(state.revision());
         let mut watch = self.replica.store.watch(tenants(), logged.revision)?;
         let not_replayed: Vec<_> = state.records(&tenants()).filter(|record| record.mod_revision <= logged.revision).cloned().collect();
         drop(state);
         for record in not_replayed {
-            self.log_change(&mut logged, &record).await?;
+            self.log_change(logged, &record).await?;
         }
         loop {
             for event in watch.next().await?.events {
                 if event.kind == EventKind::Put {
-                    self.log_change(&mut logged, &event.kv).await?;
-                } else if let Some((deleted, _)) = event.prev.as_deref().and_then(decode) {
-                    logged.accounts.remove(deleted.uid());
+                    self.log_change(logged, &event.kv).await?;
+                } else if let Some((deleted, _)) = event.prev.as_deref().and_then(decode)
+                    && logged.accounts.remove(deleted.uid()).is_some()
+                {
+                    // At once, because the next leader may find the deletion compacted, and would keep the entry for good.
+                    self.save_logged(logged, event.kv.mod_revision).await?;
                 }
             }
         }
@@ -80,7 +85,11 @@ impl Leading {
         let owner = Owner::Account { id: tenant.name().to_owned(), uid: tenant.uid().to_owned() };
         self.append_to(&owner, &[entry(&tenant, record.mod_revision, &before, &standing, self.host.now())]).await?;
         logged.accounts.insert(tenant.uid().to_owned(), standing);
-        logged.revision = logged.revision.max(record.mod_revision);
+        self.save_logged(logged, record.mod_revision).await
+    }
+
+    async fn save_logged(&self, logged: &mut Logged, revision: Revision) -> anyhow::Result<()> {
+        logged.revision = logged.revision.max(revision);
         self.edit_ledger(|ledger| ledger.standings = Some(Box::new(logged.clone()))).await?;
         Ok(())
     }

@@ -15,7 +15,7 @@ const KEPT_FOR: Duration = Duration::from_secs(30 * 86_400);
 const NEVER_CUT_WITHIN: Duration = Duration::from_secs(86_400);
 
 /// Merged segments stay for longer than a listing may lag, or a reader may cache it.
-const MERGED_STAY_FOR: Duration = Duration::from_secs(30 * 60);
+pub(crate) const MERGED_STAY_FOR: Duration = Duration::from_secs(30 * 60);
 
 /// A reader downloads whole objects.
 const MERGED_BYTES: u64 = 8 << 20;
@@ -119,17 +119,28 @@ impl Catalog {
         let replaced = self.replaced.iter().filter(|(_, since)| since.unwrap_or_default().plus(MERGED_STAY_FOR) <= now);
         let mut expired: Vec<Object> = replaced.map(|(object, _)| *object).collect();
         let mut bytes = self.bytes();
-        for piece in &self.pieces[..self.pieces.len().saturating_sub(1)] {
-            let kept = piece.stored().plus(if bytes > max_bytes { NEVER_CUT_WITHIN } else { KEPT_FOR });
-            // A merged object must not go before the segments that it replaces.
-            let due = piece.merged_until().and(piece.written).map_or(kept, |written| kept.max(written.plus(MERGED_STAY_FOR)));
-            if due > now {
-                break;
-            }
+        for (piece, _) in self.deadlines(max_bytes).take_while(|(_, due)| *due <= now) {
             expired.push(piece.object);
             bytes -= piece.bytes;
         }
         Expiry { expired, bytes }
+    }
+
+    /// When [`Self::expire`] will find more than it does now, unless the log grows.
+    pub(crate) fn next_expiry(&self, max_bytes: u64, now: Timestamp) -> Option<Timestamp> {
+        let replaced = self.replaced.iter().map(|(_, since)| since.unwrap_or_default().plus(MERGED_STAY_FOR)).filter(|due| *due > now);
+        replaced.chain(self.deadlines(max_bytes).map(|(_, due)| due).find(|due| *due > now)).min()
+    }
+
+    /// When each piece expires, once those before it have.
+    fn deadlines(&self, max_bytes: u64) -> impl Iterator<Item = (&Piece, Timestamp)> {
+        let mut bytes = self.bytes();
+        self.pieces[..self.pieces.len().saturating_sub(1)].iter().map(move |piece| {
+            let kept = piece.stored().plus(if bytes > max_bytes { NEVER_CUT_WITHIN } else { KEPT_FOR });
+            bytes -= piece.bytes;
+            // A merged object must not go before the segments that it replaces.
+            (piece, piece.merged_until().and(piece.written).map_or(kept, |written| kept.max(written.plus(MERGED_STAY_FOR))))
+        })
     }
 }
 

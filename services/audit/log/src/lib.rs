@@ -35,6 +35,7 @@
 //! wheelhouse/1/audit/<log>/new/<sequence>-<number>-<earliest>-<latest>      a segment; the times are those of its predecessor
 //!                          merged/<sequence>-<number>-<sequence>-<number>-<earliest>-<latest>-<stored>      from one segment up to another
 //!                          record/<name>                                    anything small, such as a destination's position
+//!                          record/<name>_<tag>/<time>                       its later values, if the store refuses to replace it
 //! segment  1, first sequence, the leader's own stream and position, [(stream, position, latest, ended (u8), [replica])…], block…
 //! ```
 //!
@@ -54,6 +55,7 @@ mod block;
 mod catalog;
 mod closing;
 mod log;
+mod named_records;
 mod query;
 mod reader;
 mod record;
@@ -77,6 +79,7 @@ pub use reader::{Limit, Missing, Older, Page, Reader, Stored};
 pub use record::{Cause, Loss};
 pub use sequencer::{Lead, Leader, NotLeader, Sequencer};
 pub use spool::{ACCOUNT_SPOOL_BYTES, CLUSTER_SPOOL_BYTES, Disk, Folder, Link, Spool, SpoolError, SpoolParts, SpoolStatus};
+pub use upkeep::Kept;
 pub use wire::MalformedBatch;
 
 /// Returns the archive keys, of which the first encrypts. It is called at each use, so a rotation takes effect at once.

@@ -1,4 +1,4 @@
-//! One log's folder in the bucket: its objects, encrypted, the end of its chain, and its small named records.
+//! One log's folder in the bucket: its objects, encrypted, and the end of its chain.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -129,18 +129,6 @@ impl Log {
         self.reader().last_sequence().await
     }
 
-    /// Stores something small next to the segments. The last writer wins. `name` consists of `a-z`, `0-9`, `.` and `-`.
-    pub async fn put_record(&self, name: &str, body: &[u8]) -> Result<(), ArchiveError> {
-        let path = self.record_path(name)?;
-        let object = self.envelope().seal(&path, body);
-        self.bucket.objects().put(&path, object).await
-    }
-
-    pub async fn get_record(&self, name: &str) -> Result<Option<Bytes>, ArchiveError> {
-        let path = self.record_path(name)?;
-        self.bucket.objects().get(&path).await?.map(|object| self.envelope().open(&path, &object)).transpose()
-    }
-
     /// The UID of each account that has a log, and when the log was last written. It lists the objects of all logs, so call it rarely.
     pub async fn accounts(bucket: &Bucket) -> Result<Vec<(String, Timestamp)>, ArchiveError> {
         let (prefix, mut accounts) = (format!("{AUDIT_FOLDER}/{ACCOUNT_PREFIX}"), BTreeMap::<String, Timestamp>::new());
@@ -210,7 +198,8 @@ impl Log {
     }
 
     pub(crate) async fn catalog(&self) -> Result<Catalog, ArchiveError> {
-        catalog(&self.bucket, &self.id).await
+        let folder = self.id.folder();
+        Ok(Catalog::of_listing(&folder, &self.bucket.objects().list(&folder).await?))
     }
 
     /// `false` if the segment exists.
@@ -255,22 +244,7 @@ impl Log {
         format!("{}/{object}", self.id.folder())
     }
 
-    fn envelope(&self) -> Envelope {
+    pub(crate) fn envelope(&self) -> Envelope {
         Envelope::new(&(self.keys)())
     }
-
-    fn record_path(&self, name: &str) -> Result<String, ArchiveError> {
-        let is_valid =
-            name.starts_with(|first: char| first != '.') && name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'.' | b'-'));
-        if is_valid {
-            Ok(format!("{}/record/{name}", self.id.folder()))
-        } else {
-            Err(ArchiveError::damaged(name, "is not a valid name for a record"))
-        }
-    }
-}
-
-pub(crate) async fn catalog(bucket: &Bucket, id: &LogId) -> Result<Catalog, ArchiveError> {
-    let folder = id.folder();
-    Ok(Catalog::of_listing(&folder, &bucket.objects().list(&folder).await?))
 }

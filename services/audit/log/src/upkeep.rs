@@ -1,17 +1,33 @@
 //! Keeps a log small: merges short segments, and deletes what has expired. Any host may do so at any time, also two at once.
 
+use std::collections::BTreeSet;
+
 use futures::future::try_join_all;
 use wheelhouse_archive::{ArchiveError, Bucket};
 use wheelhouse_base::Timestamp;
 use wheelhouse_runtime::boxed::BoxFuture;
 
-use crate::catalog::Piece;
-use crate::log::catalog;
+use crate::catalog::{Catalog, MERGED_STAY_FOR, Piece};
+use crate::named_records::outdated_revisions;
 use crate::segment::{Merged, Object, Place, Progress, Segment};
 use crate::{Log, LogId};
 
 /// Downloads in flight. All clusters share the bucket's connections.
 const AT_ONCE: usize = 8;
+
+/// A log after its retention was applied.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Kept {
+    /// Without the segments that a merged object has replaced.
+    pub bytes: u64,
+    /// When the newest segment was written, by the bucket's clock.
+    pub grown_at: Option<Timestamp>,
+    /// When there is more to delete, unless the log grows.
+    pub next_expiry: Option<Timestamp>,
+    /// Why expired objects remain.
+    pub failure: Option<ArchiveError>,
+}
 
 /// Consecutive segments, joined.
 struct Joined {
@@ -54,13 +70,34 @@ impl Log {
     /// Returns the bytes that remain, without the segments that a merged object has replaced.
     pub fn expire<'a>(bucket: &'a Bucket, id: &'a LogId, max_bytes: u64, now: Timestamp) -> BoxFuture<'a, Result<u64, ArchiveError>> {
         Box::pin(async move {
-            let catalog = catalog(bucket, id).await?;
-            let expiry = catalog.expire(max_bytes, now);
-            if !expiry.expired.is_empty() && !bucket.confirms(now).await? {
-                return Ok(catalog.bytes());
-            }
-            bucket.delete_all(expiry.expired.iter().map(|object| format!("{}/{object}", id.folder())).collect()).await?;
-            Ok(expiry.bytes)
+            let kept = Self::apply_retention(bucket, id, max_bytes, now).await?;
+            kept.failure.map_or(Ok(kept.bytes), Err)
+        })
+    }
+
+    /// Like [`Self::expire`], and describes the log even if the store refuses to delete. It is one listing if nothing has expired.
+    pub async fn apply_retention(bucket: &Bucket, id: &LogId, max_bytes: u64, now: Timestamp) -> Result<Kept, ArchiveError> {
+        let folder = id.folder();
+        let mut listing = bucket.objects().list(&folder).await?;
+        // A store that locks objects releases the oldest first, and the first refusal ends the deletion.
+        listing.sort_by_key(|object| object.written);
+        let catalog = Catalog::of_listing(&folder, &listing);
+        let expiry = catalog.expire(max_bytes, now);
+        let mut expired: BTreeSet<String> = expiry.expired.iter().map(|object| format!("{folder}/{object}")).collect();
+        let revisions = outdated_revisions(&folder, &listing).into_iter().filter(|(_, since)| since.plus(MERGED_STAY_FOR) <= now);
+        expired.extend(revisions.map(|(revision, _)| revision.name.clone()));
+
+        let grown_at = catalog.pieces.last().map(Piece::stored);
+        let kept = Kept { bytes: catalog.bytes(), grown_at, next_expiry: catalog.next_expiry(max_bytes, now), failure: None };
+        if expired.is_empty() {
+            return Ok(kept);
+        }
+        if !bucket.confirms(now).await? {
+            return Ok(Kept { next_expiry: Some(now), ..kept });
+        }
+        Ok(match bucket.delete_all(listing.into_iter().map(|object| object.name).filter(|name| expired.contains(name)).collect()).await {
+            Ok(()) => Kept { bytes: expiry.bytes, ..kept },
+            Err(error) => Kept { next_expiry: Some(now), failure: Some(error), ..kept },
         })
     }
 

@@ -56,6 +56,10 @@ impl World {
 
     /// One host's view of the service.
     pub fn service(&self, data_dir: &Path, has_archive: bool) -> Arc<Service> {
+        self.service_with(data_dir, has_archive.then(|| self.bucket()))
+    }
+
+    pub fn service_with(&self, data_dir: &Path, bucket: Option<Bucket>) -> Arc<Service> {
         let flags = ArchiveFlags {
             archive: None,
             recovery_public_key: None,
@@ -64,10 +68,10 @@ impl World {
             tenant_bucket_endpoints: Vec::new(),
             timers: self.timers,
         };
-        let open = || Backups::new(self.bucket(), "memory".into(), RecoveryKey::generate().public().clone(), &flags, "service".into());
+        let open = |bucket| Backups::new(bucket, "memory".into(), RecoveryKey::generate().public().clone(), &flags, "service".into());
         let system = Client::new(Arc::new(InProcess(self.system.server()))).identity(Identity::loopback());
         let key = self.operator_key.clone().into();
-        Service::new(has_archive.then(open), Arc::clone(&self.clock), system, key, data_dir.into(), String::new(), String::new())
+        Service::new(bucket.map(open), Arc::clone(&self.clock), system, key, data_dir.into(), String::new(), String::new())
     }
 
     pub fn bucket(&self) -> Bucket {

@@ -16,12 +16,14 @@ use wheelhouse_kinds::fleet::{AuditPolicy, Destinations, Object};
 use wheelhouse_runtime::Tasks;
 use wheelhouse_runtime::egress::Egress;
 
+use super::proxy::Proxy;
 use super::world::{MemoryGroup, World};
 use crate::calls::{Call, CallError, Peers};
 use crate::{Accounts, HostAudit, ReplicaAudit, Replicas};
 
 #[derive(Default)]
 pub struct Network {
+    pub proxy: Arc<Proxy>,
     hosts: Mutex<BTreeMap<HostName, Weak<Host>>>,
     is_partitioned: AtomicBool,
 }
@@ -58,7 +60,11 @@ impl Network {
         let link = Arc::new(Link { network: Arc::clone(self), from: name.parse().unwrap() });
         let policy = Object::new("AuditPolicy", "", "", Default::default());
         let accounts = Arc::new(Defaults(watch::Sender::new(Arc::new(policy)), watch::Sender::new(Arc::new(Destinations::empty("a")))));
-        let service = world.service(data_dir.path(), has_archive);
+        let service = if has_archive {
+            world.service_with(data_dir.path(), Some(self.proxy.to(&world.bucket())))
+        } else {
+            world.service(data_dir.path(), false)
+        };
         let audit = HostAudit::new(service, link, accounts, Egress::default(), Tasks::new(name), Box::new(|| u64::MAX));
         let host = Arc::new(Host { audit, running: Mutex::default(), leading: Mutex::default(), data_dir });
         self.hosts.lock().insert(name.parse().unwrap(), Arc::downgrade(&host));

@@ -1,14 +1,17 @@
 //! Two hosts with a store, a bucket and a network in memory, on tokio's paused clock.
 
+mod accounts;
 mod deleted;
 mod hand_over;
 mod heads;
 mod hosts;
 mod kubeconfigs;
+mod proxy;
 mod repair;
 mod roster;
 #[path = "../../../../backup/src/tests/world.rs"]
 mod world;
+mod write_once;
 
 use std::sync::Arc;
 use std::time::Duration;
