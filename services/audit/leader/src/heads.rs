@@ -5,16 +5,20 @@
 //! the members. A Raft write for each segment would keep clusters awake. The file is not synced: a
 //! missing or earlier number only leaves the detection to the spools.
 
-use std::fs::{self, File};
-use std::io::Write;
+use std::fs::{self, DirEntry, File};
+use std::io::{self, Write};
 use std::path::PathBuf;
 
 use futures::future::join_all;
+use tokio::task::spawn_blocking;
 use wheelhouse_audit_log::LogId;
 use wheelhouse_backup::Id;
 use wheelhouse_kinds::fleet::ControlPlaneReplica;
+use wheelhouse_runtime::ignore_not_found;
 
 use crate::{HostAudit, Leading};
+
+const PREFIX: &str = "head-";
 
 impl Leading {
     pub(super) fn note_head(&self, log: &LogId, sequence: u64) {
@@ -42,7 +46,23 @@ impl HostAudit {
         fs::read_to_string(self.head_file(replica, log)).ok()?.parse().ok()
     }
 
+    /// The logs of which a replica has noted a head.
+    pub(super) async fn logs_with_heads(&self, replica: &Id) -> io::Result<Vec<LogId>> {
+        let folder = self.heads_folder(replica);
+        let log = |entry: DirEntry| entry.file_name().to_str()?.strip_prefix(PREFIX)?.parse().ok();
+        ignore_not_found(spawn_blocking(move || fs::read_dir(folder).map(|entries| entries.flatten().filter_map(log).collect())).await?)
+    }
+
+    pub(super) async fn remove_head(&self, replica: &Id, log: &LogId) -> io::Result<()> {
+        let path = self.head_file(replica, log);
+        ignore_not_found(spawn_blocking(move || fs::remove_file(path)).await?)
+    }
+
     fn head_file(&self, replica: &Id, log: &LogId) -> PathBuf {
-        self.spool_folder(&ControlPlaneReplica::object_name(&replica.cluster, replica.replica)).join(format!("head-{log}"))
+        self.heads_folder(replica).join(format!("{PREFIX}{log}"))
+    }
+
+    fn heads_folder(&self, replica: &Id) -> PathBuf {
+        self.spool_folder(&ControlPlaneReplica::object_name(&replica.cluster, replica.replica))
     }
 }

@@ -42,7 +42,7 @@ pub(crate) struct Leading {
     /// The replica's.
     tasks: Tasks,
     pub(super) members_changed: watch::Receiver<()>,
-    sequencers: Mutex<BTreeMap<Owner, Sequencer>>,
+    pub(super) sequencers: Mutex<BTreeMap<Owner, Sequencer>>,
     /// The last sequence that this leader has stored in a cluster's log.
     pub(super) head: AtomicU64,
     /// For the destinations.
@@ -225,6 +225,24 @@ impl Leading {
         }
         let sequencers: Vec<Sequencer> = self.sequencers.lock().values().cloned().collect();
         sequencers.iter().for_each(Sequencer::check);
+    }
+
+    /// A spool that still has events of a deleted account sends them again, to a new sequencer.
+    pub(super) fn drop_deleted_sequencers(&self) {
+        let owners: Vec<Owner> = self.sequencers.lock().keys().cloned().collect();
+        for owner in owners.iter().filter(|owner| !self.exists(owner)) {
+            self.sequencers.lock().remove(owner);
+        }
+    }
+
+    /// Returns soon after the log's account is deleted, and never for a cluster's log.
+    pub(super) async fn until_deleted(&self, owner: &Owner) {
+        if *owner == Owner::Cluster {
+            return std::future::pending().await;
+        }
+        while self.exists(owner) {
+            sleep(crate::deleted_accounts::INTERVAL).await;
+        }
     }
 
     /// Notifies the account of a Gap that is in the bucket.

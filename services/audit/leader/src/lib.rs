@@ -20,6 +20,7 @@ mod account_changes;
 pub mod calls;
 mod checklist;
 mod deleted;
+mod deleted_accounts;
 mod destinations;
 mod hand_over;
 mod heads;
@@ -184,7 +185,9 @@ impl ReplicaAudit {
     /// Gives the API server its recorder, its policy and the routes of the logs. Must be called before it serves.
     pub fn start(self: &Arc<Self>) {
         routes::install(self);
-        if !self.replica.id.cluster.is_system() {
+        if self.replica.id.cluster.is_system() {
+            self.tasks.spawn("audit-sweep", deleted_accounts::sweep(Arc::downgrade(self), self.tasks.stop_signal()));
+        } else {
             recorder::install(self);
         }
     }

@@ -1,4 +1,4 @@
-//! The spools of one replica, in `spool/REPLICA/LOG/` of the data directory. A system replica has one for each account that it has served.
+//! The spools of one replica, in `spool/REPLICA/LOG/` of the data directory. A system replica has one for each account that it serves.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -16,6 +16,7 @@ use wheelhouse_kinds::fleet::ControlPlaneReplica;
 use wheelhouse_pki::ClusterBundle;
 use wheelhouse_runtime::Tasks;
 use wheelhouse_runtime::cpu_time::CpuBudget;
+use wheelhouse_runtime::removal::{self, Loss};
 
 use crate::peers::{LogLink, Route};
 use crate::reserve::{Reserving, Spare};
@@ -111,6 +112,22 @@ impl Spools {
 
     pub fn all(&self) -> Vec<Spool> {
         self.open.lock().values().cloned().collect()
+    }
+
+    pub fn owners(&self) -> Vec<Owner> {
+        self.open.lock().keys().cloned().collect()
+    }
+
+    /// Removes a spool with its folder, unless it is in use or has events. No request may be about to use it.
+    pub async fn remove_if_idle(&self, owner: &Owner) -> io::Result<()> {
+        let _opening = self.opening.lock().await;
+        if !self.get(owner).is_some_and(|spool| spool.is_idle()) {
+            return Ok(());
+        }
+        let (owned, folder) = (self.folder.clone(), self.folder.join(owner.name()));
+        tokio::task::spawn_blocking(move || removal::permit(&owned, &folder, Loss::OwnFiles)?.run()).await??;
+        self.open.lock().remove(owner);
+        Ok(())
     }
 
     /// Returns once the bucket has every event.

@@ -158,6 +158,12 @@ impl Spool {
         self.shared.state.lock().is_full()
     }
 
+    /// Whether it is closed, has no task, and the bucket has all its events. Its files are then empty.
+    pub fn is_idle(&self) -> bool {
+        let state = self.shared.state.lock();
+        !state.is_running && !state.is_open() && state.bytes() == 0
+    }
+
     /// Waits until all events so far survive a power cut. Callers share one sync (group commit).
     pub async fn synced(&self) -> Result<(), SpoolError> {
         let wanted = self.update(|state| {

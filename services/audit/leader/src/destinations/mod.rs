@@ -18,9 +18,10 @@ use std::time::Duration;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use parking_lot::Mutex;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use wheelhouse_base::{ClusterId, Term, Timestamp};
 use wheelhouse_delivery::{Delivery, Log as _, Loss, Outlets, Source};
+use wheelhouse_kinds::fleet::destinations::REMOVED_FOR;
 
 pub(crate) use self::routes::{STATUS, answer, own_status};
 use self::source::HostedLog;
@@ -70,6 +71,10 @@ impl Deliveries {
     fn of(&self, log: HostedLog, term: Option<Term>) -> Arc<Delivery> {
         let source = Source { log: log.subject.log.to_string(), cluster: log.subject.cluster.clone() };
         let mut all = self.running.lock();
+        // Forgets the accounts without a delivery. Not each time, so that the start of many leaders stays linear.
+        if all.len().is_power_of_two() && !all.contains_key(&log.subject.namespace) {
+            all.retain(|_, of_account| of_account.iter().any(|running| running.delivery.strong_count() > 0));
+        }
         let of_account = all.entry(log.subject.namespace.clone()).or_default();
         of_account.retain(|running| running.delivery.strong_count() > 0);
         let mut in_term = of_account.iter().filter(|running| term.is_some() && running.term == term).filter_map(|running| running.delivery.upgrade());
@@ -83,7 +88,7 @@ impl Deliveries {
         delivery
     }
 
-    fn of_account(&self, namespace: &str) -> Vec<Arc<Delivery>> {
+    pub(super) fn of_account(&self, namespace: &str) -> Vec<Arc<Delivery>> {
         self.running.lock().get(namespace).into_iter().flatten().filter_map(|running| running.delivery.upgrade()).collect()
     }
 }
@@ -96,17 +101,32 @@ pub(crate) async fn run(leading: &Arc<Leading>) {
         for subject in grown {
             let start = |subject: &Subject| {
                 let delivery = leading.host.deliveries.of(HostedLog::of(leading, subject), Some(leading.term));
-                let driven = Arc::clone(&delivery);
-                running.push(async move { driven.run().await });
+                running.push(drive(leading, subject.clone(), Arc::clone(&delivery)));
                 delivery
             };
             deliveries.entry(subject).or_insert_with_key(start).wake();
         }
         grown = tokio::select! {
             grown = leading.grown() => grown,
-            Some(()) = running.next() => Vec::new(),
+            Some(ended) = running.next() => {
+                deliveries.remove(&ended);
+                Vec::new()
+            }
         };
     }
+}
+
+/// Returns the subject once its account is deleted, and the destinations have had their time for the last events.
+async fn drive(leading: &Leading, subject: Subject, delivery: Arc<Delivery>) -> Subject {
+    let expired = async {
+        leading.until_deleted(&subject.owner).await;
+        sleep(REMOVED_FOR).await;
+    };
+    tokio::select! {
+        () = delivery.run() => {}
+        () = expired => {}
+    }
+    subject
 }
 
 /// Delivers the last events of a cluster that is being suspended or deleted. What is not accepted in time is offered after it has stopped.
