@@ -43,6 +43,7 @@ mod support;
 #[cfg(test)]
 mod tests;
 mod upkeep;
+mod visits;
 
 use std::collections::BTreeMap;
 use std::io;
