@@ -29,8 +29,11 @@ use crate::{HostAudit, Owner, ReplicaAudit};
 /// Before a new leader compares the log with the store and the members: a minimum and a spread. The elections after a host's failure go first.
 const START_DELAY_MILLIS: (u64, u64) = (1000, 2000);
 
-/// The longest that the audit log holds up a suspension or a deletion.
+/// How long the audit log holds up a suspension or a deletion, unless events are still on their way to the bucket.
 const FINISH_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// The longest that it does so in any case. A full spool takes about this long at 4 Mbit/s.
+const MAX_FINISH_TIME: Duration = Duration::from_secs(600);
 
 pub(crate) struct Leading {
     pub host: Arc<HostAudit>,
@@ -165,7 +168,16 @@ impl Leading {
             self.repair_now().await?;
             anyhow::Ok(self.note_emptied(&emptied).await?)
         };
-        let finished = timeout(FINISH_TIMEOUT, finishing).await.unwrap_or_else(|elapsed| Err(elapsed.into()));
+        let stalled = async {
+            sleep(FINISH_TIMEOUT).await;
+            while self.sequencer(&Owner::Cluster).is_catching_up() {
+                sleep(FINISH_TIMEOUT).await;
+            }
+        };
+        let finished = tokio::select! {
+            finished = finishing => finished,
+            _ = timeout(MAX_FINISH_TIME, stalled) => Err(anyhow::anyhow!("timed out")),
+        };
         if let Err(error) = finished {
             tracing::warn!(cluster = %self.replica.id.cluster, error = format!("{error:#}"), "failed to store the last audit events");
         }

@@ -17,7 +17,7 @@ use futures::future::BoxFuture;
 use http::StatusCode;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use wheelhouse_audit_log::{Link, LogId};
+use wheelhouse_audit_log::{Link, LogId, transfer_time};
 use wheelhouse_backup::{Group, Replica};
 use wheelhouse_base::{ClusterId, HostName, ReplicaId};
 use wheelhouse_kinds::fleet::ControlPlaneReplica;
@@ -35,7 +35,7 @@ const HEAD: &str = "/audit/head";
 /// The calls that a host must pass to [`HostAudit::answer`].
 pub const PATHS: [&str; 5] = [BATCH, REPLICA, EMPTIED, HEAD, destinations::STATUS];
 
-/// A batch has a few megabytes at most.
+/// Without the [`transfer_time`].
 const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long a replica without clients tries to empty its spool before it answers.
@@ -104,7 +104,7 @@ impl Route {
     async fn call(&self, path: &'static str, body: Bytes) -> Result<Bytes, String> {
         let mut failure = "the cluster has no leader".to_owned();
         for host in self.candidates() {
-            match self.peers.call(&host, path, &self.cluster, body.clone(), CALL_TIMEOUT).await {
+            match self.peers.call(&host, path, &self.cluster, body.clone(), CALL_TIMEOUT + transfer_time(body.len())).await {
                 Ok(answer) => return Ok(answer),
                 Err(error) => failure = format!("{host}: {error}"),
             }

@@ -23,6 +23,9 @@ const QUEUE_TIMEOUT: Duration = Duration::from_secs(5);
 /// With the longest wait, still shorter than the API server's timeout.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(20);
 
+/// A page ends early after this time. Its downloads double in each round, so the last round takes about as long as all before it.
+const PAGE_TIME: Duration = Duration::from_secs(5);
+
 const PAGE_BYTES: usize = 4 << 20;
 
 /// Between two polls of the bucket by a reader at the log's end.
@@ -47,7 +50,7 @@ impl Gates {
 impl Gate {
     /// Returns an `EventList` with the cursors.
     pub async fn read(&self, log: &Log, read: &Read) -> Result<Vec<u8>, Box<Status>> {
-        let (mut reader, limit) = (log.reader(), Limit { events: read.events, bytes: PAGE_BYTES });
+        let (mut reader, limit) = (log.reader().within(PAGE_TIME), Limit { events: read.events, bytes: PAGE_BYTES });
         let (mut after, wait) = match read.direction {
             Direction::After { sequence, wait } => (sequence, wait),
             Direction::Before { sequence } => {

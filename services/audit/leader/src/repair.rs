@@ -161,14 +161,14 @@ impl Repair {
             self.troubled = leading.host.now();
         }
         let has_overdue = self.list.has_overdue(self.due(leading, occasion));
-        if has_overdue {
-            timeout(UPLOAD_TIMEOUT, sequencer.flush()).await??;
-        }
-        if has_overdue || self.compared_at != Some(head) {
+        // Slow uploads may never leave a pause for a flush. The events that they store are still crossed off.
+        let flushed = if has_overdue { timeout(UPLOAD_TIMEOUT, sequencer.flush()).await } else { Ok(Ok(())) };
+        if (has_overdue && flushed == Ok(Ok(()))) || self.compared_at != Some(head) {
             self.compare(leading).await?;
         }
         self.compared_at = has_all.then_some(head);
         self.list.compared(if has_all { head } else { 0 });
+        flushed??;
         if has_overdue {
             self.recover(leading, occasion).await?;
         }

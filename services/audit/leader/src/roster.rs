@@ -27,7 +27,7 @@ const RETRY: Backoff = Backoff { first: Duration::from_millis(500), max: Duratio
 /// The shortest time between two surveys. An idle cluster is not surveyed.
 const SURVEY_INTERVAL: Duration = Duration::from_secs(10);
 
-/// How long a stopping cluster waits for members to restart without clients and to empty their spools.
+/// How long a stopping cluster waits for members to restart without clients and to empty their spools, unless events still arrive.
 const EMPTY_TIMEOUT: Duration = Duration::from_secs(5);
 const EMPTY_PAUSE: Duration = Duration::from_millis(25);
 
@@ -88,11 +88,12 @@ impl Leading {
     /// Returns the members that have no event left. Those that do not answer are not waited for.
     pub(super) async fn empty_members(&self) -> Vec<ReplicaId> {
         let deadline = Instant::now() + EMPTY_TIMEOUT;
+        let is_worth_waiting = || Instant::now() < deadline || self.sequencer(&Owner::Cluster).is_catching_up();
         let empty = |(id, host): (ReplicaId, HostName)| async move {
             loop {
                 match self.presence(id, &host).await {
                     Some(Presence::Emptied) => return Some(id),
-                    Some(Presence::Present) if Instant::now() < deadline => sleep(EMPTY_PAUSE).await,
+                    Some(Presence::Present) if is_worth_waiting() => sleep(EMPTY_PAUSE).await,
                     _ => return None,
                 }
             }

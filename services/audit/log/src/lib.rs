@@ -80,7 +80,7 @@ pub use record::{Cause, Loss};
 pub use sequencer::{Lead, Leader, NotLeader, Sequencer};
 pub use spool::{ACCOUNT_SPOOL_BYTES, CLUSTER_SPOOL_BYTES, Disk, Folder, Link, Spool, SpoolError, SpoolParts, SpoolStatus};
 pub use upkeep::Kept;
-pub use wire::MalformedBatch;
+pub use wire::{MalformedBatch, transfer_time};
 
 /// Returns the archive keys, of which the first encrypts. It is called at each use, so a rotation takes effect at once.
 pub type Keys = Arc<dyn Fn() -> Vec<[u8; 32]> + Send + Sync>;

@@ -86,6 +86,7 @@ pub struct Reader {
     listed_at: Option<Instant>,
     /// The object in which the last page ended.
     current: Option<(Object, Arc<Segment>)>,
+    page_time: Option<Duration>,
 }
 
 /// The progress of one page.
@@ -103,11 +104,21 @@ struct Scan<'a> {
     buffer: Vec<u8>,
     ahead: VecDeque<(Object, Option<Bytes>)>,
     window: usize,
+    /// From this time on, the page starts no more downloads.
+    deadline: Option<Instant>,
+    /// The cursor at the page's start.
+    start: u64,
 }
 
 impl Reader {
     pub(crate) fn new(log: Log) -> Self {
-        Self { log, pieces: Vec::new(), listed_at: None, current: None }
+        Self { log, pieces: Vec::new(), listed_at: None, current: None, page_time: None }
+    }
+
+    /// Ends each page early once it has taken this long, so that a slow bucket makes pages short. Downloads that have begun still finish.
+    #[must_use]
+    pub fn within(self, page_time: Duration) -> Self {
+        Self { page_time: Some(page_time), ..self }
     }
 
     /// The matching events after a sequence; 0 is the start.
@@ -115,7 +126,7 @@ impl Reader {
         Box::pin(async move {
             let (mut events, mut bytes) = (Vec::new(), 0);
             let mut take = |sequence: u64, time: Timestamp, line: &[u8]| limit.add(&mut events, &mut bytes, sequence, time, line);
-            let mut scan = Scan::new(query, after.saturating_add(1), false, &mut take);
+            let mut scan = Scan { deadline: self.deadline(), ..Scan::new(query, after.saturating_add(1), false, &mut take) };
             let at_end = self.forwards(&mut scan).await?;
             let (missing, after) = (scan.missing, scan.cursor - 1);
             let is_jump = scan.is_jump;
@@ -127,10 +138,11 @@ impl Reader {
     /// The newest matching events before a sequence; `u64::MAX` is the end.
     pub fn page_before<'a>(&'a mut self, query: &'a Query, before: u64, limit: Limit) -> BoxFuture<'a, Result<Older, ArchiveError>> {
         Box::pin(async move {
+            let deadline = self.deadline();
             let last = self.last_sequence().await?;
             let (mut events, mut bytes) = (Vec::new(), 0);
             let mut take = |sequence: u64, time: Timestamp, line: &[u8]| limit.add(&mut events, &mut bytes, sequence, time, line);
-            let mut scan = Scan::new(query, before.clamp(1, last + 1), true, &mut take);
+            let mut scan = Scan { deadline, ..Scan::new(query, before.clamp(1, last + 1), true, &mut take) };
             self.backwards(&mut scan).await?;
             let (missing, before) = (scan.missing, scan.cursor);
             drop(scan);
@@ -179,7 +191,7 @@ impl Reader {
                 index = self.locate(scan.cursor);
                 continue;
             }
-            if !scan.skip_to(piece.first(), self.is_oldest(index)) || scan.scanned >= SCANNED_BYTES {
+            if !scan.skip_to(piece.first(), self.is_oldest(index)) || scan.is_spent() {
                 return Ok(false);
             }
             if let Some((end, _)) = piece.extent.filter(|_| !scan.needs(&piece)) {
@@ -201,7 +213,7 @@ impl Reader {
             if piece.first() >= scan.cursor {
                 continue;
             }
-            if scan.scanned >= SCANNED_BYTES {
+            if scan.is_spent() {
                 return Ok(());
             }
             if let Some((end, _)) = piece.extent.filter(|_| !scan.needs(&piece)) {
@@ -272,6 +284,10 @@ impl Reader {
         }
     }
 
+    fn deadline(&self) -> Option<Instant> {
+        self.page_time.map(|page_time| Instant::now() + page_time)
+    }
+
     /// The last piece that starts at or before `sequence`.
     fn locate(&self, sequence: u64) -> usize {
         self.pieces.partition_point(|piece| piece.first() <= sequence).saturating_sub(1)
@@ -313,7 +329,27 @@ impl Limit {
 impl<'a> Scan<'a> {
     fn new(query: &'a Query, cursor: u64, is_backwards: bool, take: &'a mut (dyn FnMut(u64, Timestamp, &[u8]) -> bool + Send)) -> Self {
         let (filter, ahead) = (Filter::new(query), VecDeque::new());
-        Self { filter, is_backwards, cursor, missing: None, is_jump: false, scanned: 0, has_found: false, take, buffer: Vec::new(), ahead, window: 1 }
+        Self {
+            filter,
+            is_backwards,
+            cursor,
+            missing: None,
+            is_jump: false,
+            scanned: 0,
+            has_found: false,
+            take,
+            buffer: Vec::new(),
+            ahead,
+            window: 1,
+            deadline: None,
+            start: cursor,
+        }
+    }
+
+    /// Whether the page must end before the next piece. One that is late still advances, and uses what it has downloaded.
+    fn is_spent(&self) -> bool {
+        let is_late = self.deadline.is_some_and(|deadline| deadline <= Instant::now());
+        self.scanned >= SCANNED_BYTES || (is_late && self.cursor != self.start && self.ahead.is_empty())
     }
 
     fn needs(&self, piece: &Piece) -> bool {

@@ -135,6 +135,11 @@ impl Sequencer {
         self.shared.inbox.lock().has_backlog(Instant::now())
     }
 
+    /// Whether waiting is likely to store more: nothing fails, and there is a backlog or a spool is being emptied.
+    pub fn is_catching_up(&self) -> bool {
+        self.shared.inbox.lock().is_catching_up(Instant::now())
+    }
+
     fn update<T>(&self, change: impl FnOnce(&mut Inbox) -> T) -> T {
         let mut inbox = self.shared.inbox.lock();
         let due = inbox.due;

@@ -1,5 +1,7 @@
 //! The batch that a spool sends to the leader, and the reply. They are not encrypted: the connection between hosts is.
 
+use std::time::Duration;
+
 use bytes::{Buf, BufMut, Bytes};
 use wheelhouse_archive::read_all;
 
@@ -7,6 +9,17 @@ use crate::block::{push_string, read_string};
 use crate::record::Record;
 
 const FORMAT: u8 = 1;
+
+/// Half a megabit a second. It matters only for a record that cannot be split, because batches shrink on a slower link.
+const SLOW_LINK_BYTES_PER_SECOND: f64 = 65_536.0;
+
+/// Beyond this size, waiting longer would only delay the discovery of a leader that hangs.
+const MAX_RECORD_BYTES: usize = 1 << 20;
+
+/// What a deadline must allow for sending a batch of this size.
+pub fn transfer_time(bytes: usize) -> Duration {
+    Duration::from_secs_f64(bytes.min(MAX_RECORD_BYTES) as f64 / SLOW_LINK_BYTES_PER_SECOND)
+}
 
 #[derive(Debug, thiserror::Error)]
 #[error("the batch of audit events is malformed, or from a newer build")]

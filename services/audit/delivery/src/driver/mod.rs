@@ -3,6 +3,7 @@
 //! Workers share nothing but the positions, so a destination that hangs holds up only itself. They wake when the log has grown or the
 //! destinations have changed. A new leader's workers read once from the saved positions, which delivers what is pending in an idle cluster.
 
+mod batch_size;
 mod positions;
 #[cfg(test)]
 mod tests;

@@ -17,6 +17,8 @@ enum Mood {
     Hangs,
     Rejects,
     AcceptsAtMost(usize),
+    /// Takes this many events a second, and a request times out after ten.
+    Slow(u64),
 }
 
 #[derive(Default)]
@@ -109,6 +111,13 @@ impl Sink for Receiver {
             Mood::Hangs => return std::future::pending().await,
             Mood::Rejects => return Err(Failure::Rejected { message: "bad".into(), events: events.len() as u64 }),
             Mood::AcceptsAtMost(most) if events.len() > most => return Err(Failure::TooLarge),
+            Mood::Slow(rate) => {
+                let seconds = events.len() as u64 / rate;
+                pass(seconds.min(10)).await;
+                if seconds >= 10 {
+                    return Err(Failure::TimedOut { message: "no response".into() });
+                }
+            }
             Mood::Accepts | Mood::AcceptsAtMost(_) => {}
         }
         self.0.facts.lock().received.entry(self.1.clone()).or_default().extend(sequences);
@@ -340,4 +349,18 @@ async fn the_last_events_of_a_deleted_account_are_delivered_for_an_hour() {
     pass(3600).await;
     world.events(1).await;
     assert_eq!(world.received("siem1"), [1, 2]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn batches_shrink_for_a_slow_receiver_and_grow_when_it_is_quick_again() {
+    let (world, _leader) = World::with_siem(Mood::Slow(10));
+    world.events(1000).await;
+    pass(200).await;
+    assert_eq!((world.received("siem1"), world.losses()), (Vec::from_iter(1..=1000), Vec::new()));
+    assert!(world.facts.lock().notifications.is_empty());
+
+    world.set("siem1", Mood::Accepts);
+    world.events(2000).await;
+    assert_eq!(world.received("siem1").len(), 3000);
+    assert!(world.facts.lock().attempts.iter().any(|batch| batch[0] > 1000 && batch.len() > 400));
 }

@@ -3,18 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use wheelhouse_base::{Backoff, Timestamp};
 use wheelhouse_kinds::fleet::destinations::{Destination, REMOVED_FOR};
 
+use super::batch_size::BatchSize;
 use super::positions::Position;
 use super::{Delivery, Loss, Reader, State, key_of};
 use crate::event::Event;
 use crate::outlet::Outlet;
 use crate::sink::Failure;
-
-/// Of a request's events, with room for the list around them. Common proxies accept no more than 1 MiB.
-const MAX_BATCH_BYTES: usize = (1 << 20) - 1024;
 
 /// What a worker holds while it has a turn.
 const PAGE_BYTES: usize = 2 << 20;
@@ -51,8 +49,7 @@ pub(super) struct Worker<'a> {
     outlet: Option<Arc<Outlet>>,
     /// The last event of the batch that failed. The retry ends there too, so that it has the same webhook id or object name.
     retry_until: Option<u64>,
-    /// Halved whenever the receiver finds a request too large.
-    batch_bytes: usize,
+    batch_size: BatchSize,
     failing_since: Option<Timestamp>,
     /// When the account was found deleted.
     orphaned: Option<Timestamp>,
@@ -60,7 +57,6 @@ pub(super) struct Worker<'a> {
 
 impl<'a> Worker<'a> {
     pub fn new(delivery: &'a Delivery, destination: Destination) -> Self {
-        let batch_bytes = MAX_BATCH_BYTES;
         Self {
             delivery,
             destination,
@@ -69,7 +65,7 @@ impl<'a> Worker<'a> {
             reader: None,
             outlet: None,
             retry_until: None,
-            batch_bytes,
+            batch_size: BatchSize::new(),
             failing_since: None,
             orphaned: None,
         }
@@ -203,20 +199,28 @@ impl<'a> Worker<'a> {
         let mut bytes = 0;
         let fits = |event: &&Event| {
             bytes += event.json.len() + 1;
-            bytes <= self.batch_bytes && self.retry_until.is_none_or(|last| event.sequence <= last)
+            bytes <= self.batch_size.bytes && self.retry_until.is_none_or(|last| event.sequence <= last)
         };
         let batch = &events[..events.iter().take(outlet.sink.max_events()).take_while(fits).count().max(1)];
         let (first, last) = (batch[0].sequence, batch[batch.len() - 1].sequence);
         self.move_to(first.saturating_sub(1));
         self.update(|state| state.progress.oldest = Some(batch[0].time));
         self.retry_until = Some(last);
+        let (began, bytes) = (Instant::now(), batch.iter().map(|event| event.json.len()).sum());
         let sent = outlet.sink.send(&self.delivery.source, batch).await;
-        self.update(|state| state.is_down = matches!(sent, Err(Failure::Temporary { .. })));
+        self.update(|state| state.is_down = matches!(sent, Err(Failure::Temporary { .. } | Failure::TimedOut { .. })));
         let rejection = match sent {
-            Ok(()) => None,
+            Ok(()) => {
+                self.batch_size.accepted(bytes, began.elapsed());
+                None
+            }
+            Err(Failure::TimedOut { message }) => {
+                self.batch_size.timed_out(bytes);
+                return Err(message.into());
+            }
             Err(Failure::Temporary { message, retry_after }) => return Err(Retry { message, not_before: retry_after }),
             Err(Failure::TooLarge) if batch.len() > 1 => {
-                self.batch_bytes = batch.iter().map(|event| event.json.len()).sum::<usize>() / 2;
+                self.batch_size.refused(bytes);
                 return Ok(0);
             }
             Err(failure @ Failure::TooLarge) => Some((failure.to_string(), 1)),

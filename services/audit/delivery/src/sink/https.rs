@@ -64,6 +64,9 @@ impl Endpoint {
         let target = Target { account: &self.owner, url: &self.url, authority: &self.ca };
         self.egress.post(target, headers, body.into()).await.map_err(|error| {
             let message = error.to_string();
+            if matches!(error, EgressError::Timeout) {
+                return Failure::TimedOut { message };
+            }
             let remedy = if message.contains("UnknownIssuer") { "; set ca to the server's CA certificate, in PEM" } else { "" };
             Failure::temporary(message + remedy)
         })

@@ -34,6 +34,9 @@ pub(crate) trait Sink: Send + Sync {
 pub(crate) enum Failure {
     #[error("{message}")]
     Temporary { message: String, retry_after: Duration },
+    /// The receiver may be down, or the batch too large for its link.
+    #[error("{message}")]
+    TimedOut { message: String },
     #[error("the server answered with status 413, request too large")]
     TooLarge,
     /// The batch must not be sent again.

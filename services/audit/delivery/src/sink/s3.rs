@@ -24,7 +24,7 @@ impl Sink for S3 {
         match tokio::time::timeout(TIMEOUT, self.0.put(&name, body.into())).await {
             // The message has S3's error code, and nothing else of the response.
             Ok(put) => put.map_err(|error| Failure::temporary(error.to_string().replace("backup bucket", "bucket"))),
-            Err(_) => Err(Failure::temporary(format!("no response within {} seconds", TIMEOUT.as_secs()))),
+            Err(_) => Err(Failure::TimedOut { message: format!("no response within {} seconds", TIMEOUT.as_secs()) }),
         }
     }
 }

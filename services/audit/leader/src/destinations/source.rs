@@ -18,7 +18,7 @@ use crate::{HostAudit, Leading, Subject, append_to_account};
 /// The log's record of the destinations' positions.
 const POSITIONS: &str = "positions";
 
-/// Delivery waits for a Gap or a notification to be stored.
+/// Delivery waits for a Gap or a notification to reach the account's spool.
 const APPEND_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// It needs no replica, so it can outlive a deleted cluster.
@@ -75,8 +75,9 @@ impl Log for HostedLog {
 
     async fn record(&self, loss: &Loss) -> Result<(), String> {
         let Some(leading) = self.leading.upgrade() else { return self.record_in_account(loss).await };
-        let appended = timeout(APPEND_TIMEOUT, leading.append_to(&self.subject.owner, &[gap(loss, self.host.now())])).await;
-        appended.ok().and_then(Result::ok).ok_or_else(|| "failed to write a Gap to the audit log".to_owned())
+        // Without a deadline: the Gap is uploaded together with a segment of any size, and each retry would store it again.
+        let appended = leading.append_to(&self.subject.owner, &[gap(loss, self.host.now())]).await;
+        appended.map_err(|_| "failed to write a Gap to the audit log".to_owned())
     }
 
     async fn notify(&self, destination: &str, is_firing: bool, message: &str) -> Result<(), String> {

@@ -1,5 +1,7 @@
 //! The system cluster's leader closes the log of a deleted cluster.
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
 use wheelhouse_fleet::cluster::custody::{DELETED_AT_LABEL, OPEN_LOG_LABEL, bundle_secret};
 use wheelhouse_fleet::effects::wrap_bundle;
@@ -57,4 +59,18 @@ async fn log_stays_open_until_the_gap_of_a_silent_replica_is_in_the_bucket() {
     settle().await;
     assert!(!is_open(&cluster).await);
     assert_eq!(cluster.log().await, ["gap of replica 2"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn stopping_cluster_waits_for_a_spool_whose_upload_is_slow() {
+    let cluster = Cluster::start().await;
+    cluster.network.set_partitioned(true);
+    cluster.write("web").await;
+    cluster.restart(true).await;
+    *cluster.network.proxy.upload_time.lock() = Duration::from_secs(40);
+    cluster.network.set_partitioned(false);
+    let leader = cluster.leader.replica();
+    leader.finish().await;
+    assert_eq!(leader.leading().unwrap().ledger().await.unwrap().emptied.len(), 2);
+    assert_eq!(cluster.log().await.last().unwrap(), "jane: create web");
 }

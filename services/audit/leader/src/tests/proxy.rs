@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -15,6 +16,8 @@ pub struct Proxy {
     /// A log's objects can be neither replaced nor deleted.
     pub is_write_once: AtomicBool,
     pub refuses_records: AtomicBool,
+    /// What the upload of a segment takes.
+    pub upload_time: Mutex<Duration>,
 }
 
 struct Proxied(Arc<Proxy>, Arc<dyn Objects>);
@@ -47,6 +50,8 @@ impl Objects for Proxied {
     }
 
     async fn create(&self, name: &str, body: Bytes) -> Result<bool, ArchiveError> {
+        let upload_time = *self.0.upload_time.lock();
+        tokio::time::sleep(upload_time).await;
         self.count(name).create(name, body).await
     }
 

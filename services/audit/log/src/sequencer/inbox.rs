@@ -22,6 +22,9 @@ const MAX_BYTES: usize = 2 * SEGMENT_BYTES;
 /// A spool that had more to send counts as behind for this long.
 const BEHIND_FOR: Duration = Duration::from_secs(10);
 
+/// A spool that is being emptied counts as such for this long after a batch. The next may take that long on a slow link.
+const DRAINING_FOR: Duration = Duration::from_secs(30);
+
 /// Events of the leader's own.
 struct Append {
     number: u64,
@@ -49,6 +52,7 @@ pub(super) struct Inbox {
     /// The replicas with open streams that are not members, and since when they are silent.
     absent: BTreeMap<String, Instant>,
     behind_at: Option<Instant>,
+    draining_at: Option<Instant>,
 }
 
 impl Inbox {
@@ -61,6 +65,9 @@ impl Inbox {
         }
         if batch.has_more {
             self.behind_at = Some(now);
+        }
+        if batch.cut_now {
+            self.draining_at = Some(now);
         }
         // A batch that starts later continues one that another leader received.
         if batch.from <= received && self.bytes < MAX_BYTES {
@@ -96,6 +103,10 @@ impl Inbox {
     pub(super) fn has_backlog(&self, now: Instant) -> bool {
         let is_recent = |at: Instant| now < at + BEHIND_FOR;
         self.error.is_some() || self.behind_at.is_some_and(is_recent) || self.uploading_since.is_some_and(|since| !is_recent(since))
+    }
+
+    pub(super) fn is_catching_up(&self, now: Instant) -> bool {
+        self.error.is_none() && (self.has_backlog(now) || self.draining_at.is_some_and(|at| now < at + DRAINING_FOR))
     }
 
     /// The tail, unless another leader may have continued it.

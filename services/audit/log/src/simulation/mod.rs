@@ -6,6 +6,7 @@ mod copies;
 mod faults;
 mod formats;
 mod reading;
+mod slow;
 mod world;
 
 use std::collections::BTreeSet;

@@ -42,6 +42,8 @@ pub struct Control {
     pub pause: Duration,
     /// Every loss that a leader has described.
     pub losses: Vec<Loss>,
+    /// Of the link. 0 is unlimited.
+    pub bytes_per_second: u64,
     /// The length of every batch.
     pub sent: Vec<usize>,
     sequencers: BTreeMap<usize, Sequencer>,
@@ -90,6 +92,7 @@ impl World {
             link_failures: 0.0,
             pause: Duration::ZERO,
             losses,
+            bytes_per_second: 0,
             sent: Vec::new(),
             sequencers,
             random,
@@ -245,6 +248,10 @@ impl Control {
 impl Link for Peer {
     async fn send(&self, batch: Bytes) -> Result<Bytes, String> {
         self.control.lock().sent.push(batch.len());
+        let rate = self.control.lock().bytes_per_second;
+        if let Some(millis) = (1000 * batch.len() as u64).checked_div(rate) {
+            sleep(Duration::from_millis(millis)).await;
+        }
         self.travel().await?;
         let reply = {
             let mut control = self.control.lock();

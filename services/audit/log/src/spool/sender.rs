@@ -2,11 +2,11 @@
 //!
 //! A record may be sent before it is synced, because no position is used again after a power cut.
 //! After a failure, batches are empty until one is answered without an error. So an outage of the bucket moves no events, and they do not
-//! pile up in the leaders' memory.
+//! pile up in the leaders' memory. A batch that fails halves the size of the next, so a slow link carries a backlog in small parts.
 
 use std::time::Duration;
 
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use wheelhouse_base::Backoff;
 use wheelhouse_runtime::ignore_not_found;
 
@@ -15,11 +15,18 @@ use super::state::{File, MAX_EVENT_BYTES, State};
 use crate::Cause;
 use crate::block::Times;
 use crate::record::Record;
-use crate::wire::{Batch, Reply};
+use crate::wire::{Batch, Reply, transfer_time};
 
 /// Larger than any record.
 const BATCH_BYTES: u64 = 2 * MAX_EVENT_BYTES as u64;
 
+/// A batch is smaller only if the spool has no more. One record may be larger.
+const MIN_BATCH_BYTES: u64 = 32 << 10;
+
+/// A batch that is answered within this time doubles the size of the next.
+const QUICK: Duration = Duration::from_secs(1);
+
+/// Without the [`transfer_time`].
 const SEND_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// While a caller waits for the spool to be empty.
@@ -32,11 +39,17 @@ impl Shared {
     /// Never returns.
     pub(super) async fn send_all(&self) {
         let paced = Backoff { first: self.timing.send_every, max: 4 * self.timing.send_every };
-        let (mut cursor, mut failures, mut hurried) = (0, 0, 0);
+        let (mut cursor, mut failures, mut hurried, mut max_bytes) = (0, 0, 0, BATCH_BYTES);
         loop {
             self.until(State::has_unacknowledged).await;
             let is_probe = failures > 0;
-            let outcome = self.send(cursor, is_probe).await;
+            let began = Instant::now();
+            let outcome = self.send(cursor, if is_probe { 0 } else { max_bytes }).await;
+            max_bytes = match &outcome {
+                Ok(_) if !is_probe && began.elapsed() < QUICK => BATCH_BYTES.min(2 * max_bytes),
+                Err(_) if !is_probe => MIN_BATCH_BYTES.max(max_bytes / 2),
+                _ => max_bytes,
+            };
             let is_draining = {
                 let mut state = self.state.lock();
                 state.link_error = outcome.as_ref().map_or_else(|error| Some(error.clone()), |(reply, _)| reply.error.clone());
@@ -63,8 +76,8 @@ impl Shared {
         }
     }
 
-    /// Returns the reply, and whether the spool has more to send.
-    async fn send(&self, cursor: u64, is_probe: bool) -> Result<(Reply, bool), String> {
+    /// Returns the reply, and whether the spool has more to send. With `max_bytes` 0, the batch is empty.
+    async fn send(&self, cursor: u64, max_bytes: u64) -> Result<(Reply, bool), String> {
         let (mut batch, files) = {
             let state = self.state.lock();
             let (stream, acknowledged, from) = (state.stream, state.acknowledged, cursor.max(state.acknowledged));
@@ -75,11 +88,12 @@ impl Shared {
         let mut bytes = 0;
         for file in files {
             let unsent = file.bytes_after(batch.from);
-            if is_probe || (bytes > 0 && bytes + unsent > BATCH_BYTES) {
+            if max_bytes == 0 || (bytes > 0 && bytes + unsent > max_bytes) {
                 batch.has_more = true;
                 break;
             }
-            let records = self.read(file, file.length - unsent).await.map_err(|error| format!("failed to read the audit spool: {}", error.kind()))?;
+            let records = self.read(file, file.length - unsent, max_bytes).await;
+            let records = records.map_err(|error| format!("failed to read the audit spool: {}", error.kind()))?;
             batch.has_more = records.last().is_some_and(|(position, _)| *position < file.position(file.length));
             batch.records.extend(records);
             bytes += unsent;
@@ -87,14 +101,20 @@ impl Shared {
                 break;
             }
         }
-        let reply = timeout(SEND_TIMEOUT, self.link.send(batch.encode())).await.map_err(|_| "the leader did not answer".to_owned())??;
+        let body = batch.encode();
+        let reply =
+            timeout(SEND_TIMEOUT + transfer_time(body.len()), self.link.send(body)).await.map_err(|_| "the leader did not answer".to_owned())??;
         Ok((Reply::decode(reply).ok_or("the leader's reply is malformed, or from a newer build")?, batch.has_more))
     }
 
     /// At least one record. If the first is unreadable, a loss stands for the rest of the file.
-    async fn read(&self, file: File, offset: u64) -> std::io::Result<Vec<(u64, Record)>> {
-        let bytes = ignore_not_found(self.disk.read(&file.name(), offset, BATCH_BYTES.min(file.length - offset)).await)?;
-        let mut records = self.decode(file, offset, bytes);
+    async fn read(&self, file: File, offset: u64, max_bytes: u64) -> std::io::Result<Vec<(u64, Record)>> {
+        let (name, rest) = (file.name(), file.length - offset);
+        let mut records = self.decode(file, offset, ignore_not_found(self.disk.read(&name, offset, max_bytes.min(rest)).await)?);
+        if records.is_empty() && max_bytes < BATCH_BYTES {
+            records = self.decode(file, offset, ignore_not_found(self.disk.read(&name, offset, BATCH_BYTES.min(rest)).await)?);
+            records.truncate(1);
+        }
         if records.is_empty() {
             let now = self.clock.now();
             records.push((file.position(file.length), Record::Loss(Cause::Damaged, Times { earliest: file.created().min(now), latest: now })));
