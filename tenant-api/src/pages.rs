@@ -64,6 +64,12 @@ impl<T, S: Send + Sync> FromRequest<S> for Sent<T> {
 #[serde(transparent)]
 pub struct Page(PageQuery);
 
+impl From<PageQuery> for Page {
+    fn from(query: PageQuery) -> Self {
+        Self(query)
+    }
+}
+
 impl Page {
     /// The first page, as long as one may be.
     pub fn whole() -> Self {

@@ -114,7 +114,7 @@ pub async fn page(session: Session, headers: HeaderMap, Query(query): Query<Page
     let account = session.account();
     let is_opening = headers.get("sec-fetch-dest").is_some_and(|destination| destination == "document");
     let glances = async { if is_opening { Glances::new() } else { read(&session, &clusters.items).await } };
-    let (glances, deleted) = tokio::join!(glances, crate::clusters::backups::deleted::all(&session.app, &session.caller));
+    let (glances, deleted) = tokio::join!(glances, super::backups::deleted::latest(&session));
     // A cluster joins the deleted ones when its deletion is complete, which the stream does not show.
     let has = |state| clusters.items.iter().any(|cluster| cluster.state == state);
     let refresh = match (is_opening && has(ClusterState::Ready), has(ClusterState::Deleting)) {

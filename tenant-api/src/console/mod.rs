@@ -108,6 +108,7 @@ pub fn router() -> Router<App> {
         .route("/clusters/{name}/restore-namespace", Cluster(Admin), get(backups::namespace::page).post(backups::namespace::submit))
         .route("/clusters/{name}/clone", Cluster(Admin), get(backups::clone::page).post(backups::clone::submit))
         .route("/clusters/{name}/release", Cluster(Admin), post(backups::clone::release))
+        .route("/deleted-clusters", Somewhere(Viewer), get(backups::deleted::list))
         .route("/undelete", Somewhere(Admin), get(backups::deleted::page).post(backups::deleted::submit))
         .route("/clusters/{name}/nodes", Cluster(Viewer), get(nodes::page))
         .route("/clusters/{name}/agents", Cluster(Viewer), get(agents::page))

@@ -19,6 +19,7 @@ use crate::auth::Caller;
 use crate::auth::permission::Need;
 use crate::changes::Wait;
 use crate::clusters::OnCluster;
+use crate::clusters::backups::deleted::DeletedQuery;
 use crate::clusters::backups::relay::Relayed;
 use crate::clusters::metrics::MetricsQuery;
 use crate::pages::{Page, Sent};
@@ -202,7 +203,7 @@ macro_rules! queries {
 }
 
 queries!(Page => PageQuery, Wait => WaitQuery, MetricsQuery => MetricsQuery, MonthQuery => MonthQuery);
-queries!(AuditQuery => AuditQuery, CreatorQuery => CreatorQuery, UserQuery => UserQuery);
+queries!(AuditQuery => AuditQuery, CreatorQuery => CreatorQuery, UserQuery => UserQuery, DeletedQuery => DeletedQuery);
 
 impl<T: ToSchema> Part for Sent<T> {
     fn describe(route: Route) -> Route {

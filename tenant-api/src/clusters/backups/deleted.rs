@@ -2,44 +2,82 @@
 //!
 //! The fleet keeps a ConfigMap for each in the tenant's namespace, and removes it when the cluster is undeleted or its time is over.
 
+use std::collections::BTreeSet;
+
 use axum::Json;
-use axum::extract::{Path, State};
+use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use k8s_openapi::api::core::v1::ConfigMap;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use utoipa::{IntoParams, ToSchema};
 use wheelhouse_base::{ClusterId, Moment, Timestamp};
 use wheelhouse_client::{Api, ListOptions};
 use wheelhouse_kinds::fleet::cluster::backup::{DELETED_LABEL, DeletedCluster, Origin, OriginKind};
 use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
 use wheelhouse_kinds::fleet::{Cluster, Role, annotations};
 pub use wheelhouse_tenant_types::DeletedCluster as PublicDeleted;
-use wheelhouse_tenant_types::{DeletedClusters, UndeleteRequest};
+use wheelhouse_tenant_types::{PageQuery, UndeleteRequest};
 
 use super::{claim, require_on_both};
 use crate::auth::Caller;
 use crate::clusters::{self, Accepted, public};
 use crate::idempotency::{Idempotency, reused};
-use crate::pages::Sent;
+use crate::pages::{Items, Page, Sent};
 use crate::problem::Problem;
 use crate::state::App;
 
 const WHAT: &str = "deleted cluster";
 
-/// The clusters that can be undeleted now and that the caller may view, newest first.
-pub async fn all(app: &App, caller: &Caller) -> Result<Vec<PublicDeleted>, Problem> {
+/// Selects a page. The list had no pages at first, so a request without parameters gets all of it.
+#[derive(Debug, Default, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct DeletedQuery {
+    /// Page size. Defaults to 50 with `continue`, and otherwise to the whole list.
+    #[param(minimum = 1, maximum = 500)]
+    limit: Option<u32>,
+    /// The `continue` token of the previous page.
+    #[serde(rename = "continue", default)]
+    continue_token: String,
+}
+
+/// The clusters that can be undeleted.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = DeletedClusters)]
+pub struct DeletedPage {
+    /// Newest first.
+    items: Vec<PublicDeleted>,
+    /// Token for the next page. Absent on the last page.
+    #[serde(rename = "continue", skip_serializing_if = "Option::is_none")]
+    next: Option<String>,
+}
+
+/// The clusters that can be undeleted now and that the caller may view, newest first. `None` selects all of them.
+pub async fn visible(app: &App, caller: &Caller, page: Option<&Page>) -> Result<Items<PublicDeleted>, Problem> {
     let mut deleted = stored(caller).await?;
-    let in_use: Vec<ClusterId> = clusters::stored(caller).await?.iter().map(Cluster::cluster_id).collect();
+    let in_use: BTreeSet<ClusterId> = clusters::stored(caller).await?.iter().map(Cluster::cluster_id).collect();
     let now = app.clock.now();
     deleted.retain(|deleted| now < deleted.expires_at() && !in_use.contains(&deleted.id) && caller.may(Role::Viewer, &deleted.name));
-    deleted.sort_by_key(|deleted| std::cmp::Reverse(deleted.deleted_at));
+    newest_first(&deleted, page)
+}
+
+/// The token names a place in that order, so deletions and undeletes between two pages neither repeat nor hide another cluster.
+fn newest_first(deleted: &[DeletedCluster], page: Option<&Page>) -> Result<Items<PublicDeleted>, Problem> {
+    let place = |deleted: &DeletedCluster| format!("{:019}-{}", i64::MAX.saturating_sub(deleted.deleted_at.as_micros()), deleted.id);
+    let mut sorted: Vec<(String, &DeletedCluster)> = deleted.iter().map(|deleted| (place(deleted), deleted)).collect();
+    sorted.sort_by(|a, b| a.0.cmp(&b.0));
+    let Items { items, next } = match page {
+        Some(page) => page.cut(sorted, |(place, _)| place)?,
+        None => Items { items: sorted, next: None },
+    };
     let time = |at: Timestamp| Moment::Time(Timestamp::from_secs(at.as_secs())).to_string();
-    let shown = deleted.iter().map(|deleted| PublicDeleted {
+    let shown = items.into_iter().map(|(_, deleted)| PublicDeleted {
         name: deleted.name.clone(),
         id: deleted.id.to_string(),
         deleted_at: time(deleted.deleted_at),
         expires_at: time(deleted.expires_at()),
     });
-    Ok(shown.collect())
+    Ok(Items { items: shown.collect(), next })
 }
 
 /// The address list of the last deleted cluster of this name. Empty if there is no record of one.
@@ -49,8 +87,11 @@ pub(crate) async fn addresses_of_namesake(caller: &Caller, name: &str) -> Result
 }
 
 /// `GET /v1/deleted-clusters`
-pub async fn list(State(app): State<App>, caller: Caller) -> Result<Json<DeletedClusters>, Problem> {
-    Ok(Json(DeletedClusters { items: all(&app, &caller).await? }))
+pub async fn list(State(app): State<App>, caller: Caller, Query(query): Query<DeletedQuery>) -> Result<Json<DeletedPage>, Problem> {
+    let DeletedQuery { limit, continue_token } = query;
+    let page = (limit.is_some() || !continue_token.is_empty()).then(|| Page::from(PageQuery { limit, continue_token }));
+    let Items { items, next } = visible(&app, &caller, page.as_ref()).await?;
+    Ok(Json(DeletedPage { items, next }))
 }
 
 /// `POST /v1/deleted-clusters/{id}/undelete`
@@ -132,4 +173,30 @@ async fn stored(caller: &Caller) -> Result<Vec<DeletedCluster>, Problem> {
 
 fn records(caller: &Caller) -> Api<'_> {
     caller.client().api("", "v1", "configmaps", &caller.namespace())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pages_are_newest_first_and_survive_changes_between_them() {
+        let cluster = |number: u64, second| DeletedCluster {
+            name: number.to_string(),
+            id: ClusterId::from_random(number),
+            deleted_at: Timestamp::from_secs(second),
+            spec: Default::default(),
+        };
+        let names = |page: &Items<PublicDeleted>| page.items.iter().map(|deleted| deleted.name.as_str()).collect::<String>();
+        let two = |token: Option<String>| Page::from(PageQuery { limit: Some(2), continue_token: token.unwrap_or_default() });
+        let mut deleted = vec![cluster(1, 9), cluster(2, 20), cluster(3, 20), cluster(4, 100)];
+        let all = names(&newest_first(&deleted, None).unwrap());
+        assert!(all == "4231" || all == "4321", "{all}");
+
+        let first = newest_first(&deleted, Some(&two(None))).unwrap();
+        deleted.retain(|deleted| deleted.name != first.items[1].name);
+        deleted.push(cluster(5, 200));
+        let second = newest_first(&deleted, Some(&two(first.next.clone()))).unwrap();
+        assert_eq!((names(&first) + &names(&second), second.next), (all, None));
+    }
 }

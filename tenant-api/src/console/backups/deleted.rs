@@ -6,14 +6,21 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::cluster::backup::UNDELETE_WINDOW;
 use wheelhouse_kinds::fleet::{Grants, Role};
+use wheelhouse_tenant_types::PageQuery;
 
 use super::archived;
 use crate::clusters::PublicCluster;
 use crate::clusters::backups::deleted::{self, PublicDeleted};
 use crate::console::form::Submitted;
-use crate::console::parts::{ACTIONS, Field, data_table, field, hidden, time, trouble, unread};
+use crate::console::parts::{ACTIONS, Field, data_table, empty, field, hidden, more, time, trouble, unread};
 use crate::console::session::Session;
+use crate::pages::{Items, Page};
 use crate::problem::Problem;
+
+const LIST: &str = "/deleted-clusters";
+
+/// Rows below the list of clusters, which reloads itself every few seconds.
+const LATEST: u32 = 5;
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -32,19 +39,44 @@ pub fn prospect(cluster: &PublicCluster) -> String {
     }
 }
 
+/// The few that the list of clusters shows.
+pub async fn latest(session: &Session) -> Result<Items<PublicDeleted>, Problem> {
+    let page = Page::from(PageQuery { limit: Some(LATEST), ..PageQuery::default() });
+    deleted::visible(&session.app, &session.caller, Some(&page)).await
+}
+
 /// The section below the list of clusters. Empty if there is nothing to undelete.
-pub fn section(deleted: &Result<Vec<PublicDeleted>, Problem>, grants: &Grants) -> Markup {
+pub fn section(deleted: &Result<Items<PublicDeleted>, Problem>, grants: &Grants) -> Markup {
     html! {
-        @if !deleted.as_ref().is_ok_and(Vec::is_empty) {
+        @if !deleted.as_ref().is_ok_and(|deleted| deleted.items.is_empty()) {
             section.deleted aria-labelledby="deleted-title" {
                 h2 id="deleted-title" { "Recently deleted" }
                 @match deleted {
-                    Ok(deleted) => (table(deleted, grants)),
+                    Ok(deleted) => {
+                        (table(&deleted.items, grants))
+                        @if deleted.next.is_some() { p.paging { a href=(LIST) { "All deleted clusters" } } }
+                    },
                     Err(problem) => (unread(problem)),
                 }
             }
         }
     }
+}
+
+/// The page with all deleted clusters.
+pub async fn list(session: Session, Query(query): Query<Page>) -> Result<Response, Problem> {
+    let (deleted, account) = (deleted::visible(&session.app, &session.caller, Some(&query)).await?, session.account());
+    let body = html! {
+        nav.crumbs aria-label="Breadcrumb" { a href="/clusters" { "Clusters" } span aria-hidden="true" { "/" } span { "Deleted" } }
+        h1 { "Deleted clusters" }
+        @if deleted.items.is_empty() {
+            (empty("No deleted clusters", html! { p { "A deleted cluster is listed here for as long as it can be undeleted." } }))
+        } @else {
+            (table(&deleted.items, &account.grants))
+        }
+        (more(LIST, deleted.next.as_deref()))
+    };
+    Ok(account.page("Deleted clusters", "/clusters", None, body))
 }
 
 fn table(deleted: &[PublicDeleted], grants: &Grants) -> Markup {
@@ -84,7 +116,7 @@ fn view(token: &str, deleted: &PublicDeleted, name: &str, problem: Option<&Probl
 }
 
 async fn shown(session: &Session, fields: &Fields, problem: Option<Problem>) -> Result<Response, Problem> {
-    let Some(deleted) = deleted::all(&session.app, &session.caller).await?.into_iter().find(|deleted| deleted.id == fields.id) else {
+    let Some(deleted) = deleted::visible(&session.app, &session.caller, None).await?.items.into_iter().find(|deleted| deleted.id == fields.id) else {
         return Err(problem.unwrap_or_else(|| Problem::not_found("deleted cluster", &fields.id)));
     };
     let account = session.account();
@@ -111,6 +143,15 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn section_links_to_the_list_only_if_it_leaves_clusters_out() {
+        let has_link = |next: Option<&str>| {
+            let deleted = Items { items: vec![PublicDeleted::default()], next: next.map(str::to_owned) };
+            section(&Ok(deleted), &Grants(Vec::new())).into_string().contains(LIST)
+        };
+        assert_eq!([has_link(None), has_link(Some("token"))], [false, true]);
+    }
 
     #[test]
     fn undelete_is_promised_only_with_an_archive() {

@@ -95,6 +95,7 @@ const CONSOLE: &str = "
     GET       /usage/monthly                               viewer  account
     GET       /usage/monthly.csv                           viewer  account
     GET,POST  /new-cluster                                 admin   any
+    GET       /deleted-clusters                            viewer  any
     GET,POST  /undelete                                    admin   any
     GET       /api-keys                                    auditor account
     POST      /api-keys                                    owner   account
