@@ -59,12 +59,15 @@ impl<K: Eq + Hash> Buckets<K> {
     /// Like [`Buckets::take`], for at most a burst of tokens.
     pub(crate) fn take_many(&self, key: K, count: f64, now: Timestamp) -> Result<(), u32> {
         let mut buckets = self.buckets.lock();
-        if buckets.len() >= REMEMBERED {
+        // Also before the table grows, so that its size follows the clients of the moment.
+        if buckets.len() >= REMEMBERED.min(buckets.capacity()) {
             let (rate, burst) = (self.rate_per_second, self.burst);
             buckets.retain(|_, (tokens, at)| *tokens + now.since(*at).as_secs_f64() * rate < burst);
-            if buckets.len() >= REMEMBERED {
+            let kept = buckets.len();
+            if kept >= REMEMBERED {
                 return Err(1);
             }
+            buckets.reserve(kept.min(REMEMBERED - kept));
         }
         let (tokens, at) = buckets.entry(key).or_insert((self.burst, now));
         *tokens = (*tokens + now.since(*at).as_secs_f64() * self.rate_per_second).min(self.burst);
@@ -171,6 +174,15 @@ mod tests {
         let (status, read) = send(3 << 10, false).await;
         assert_eq!(status, StatusCode::PAYLOAD_TOO_LARGE);
         assert!(read < 400, "a flood is not taken in: {read} KiB");
+    }
+
+    #[test]
+    fn clients_that_have_left_take_no_memory() {
+        let buckets = Buckets::new(1.0, 1.0);
+        for client in 0..10_000 {
+            assert_eq!(buckets.take(client, Timestamp::from_secs(client)), Ok(()));
+        }
+        assert!(buckets.buckets.lock().capacity() < 100);
     }
 
     #[test]

@@ -30,6 +30,12 @@ impl KnownKeys {
         if keys.get(hash).is_some_and(|(_, seen)| now.since(*seen) < LIFETIME / 2) {
             return false;
         }
+        // Before the table grows, so that its size follows the keys in use.
+        if keys.len() == keys.capacity() {
+            keys.retain(|_, (_, seen)| now.since(*seen) < LIFETIME);
+            let kept = keys.len();
+            keys.reserve(kept);
+        }
         if keys.len() >= MAX_KEYS {
             keys.clear();
         }
@@ -47,6 +53,15 @@ impl KnownKeys {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn keys_that_are_no_longer_used_take_no_memory() {
+        let keys = KnownKeys::default();
+        for key in 0..10_000 {
+            keys.remember(&key.to_string(), "acme", Timestamp::from_secs(60 * key));
+        }
+        assert!(keys.0.lock().capacity() < 100);
+    }
 
     #[test]
     fn only_a_recently_valid_key_names_its_account() {
