@@ -52,6 +52,7 @@ impl Reconciler for NodeGroupAccessReconciler {
     fn triggers(&self) -> Vec<Trigger> {
         vec![
             Trigger::itself(CLUSTERS),
+            Trigger { resource: CLUSTERS, keys: secret_of_removed },
             Trigger { resource: NODE_GROUPS, keys: cluster_of_group },
             Trigger { resource: SECRETS, keys: cluster_of_secret },
         ]
@@ -59,23 +60,21 @@ impl Reconciler for NodeGroupAccessReconciler {
 
     fn reconcile(&self, key: &Key, view: &View, cx: &Context<'_>, memory: &mut Memory) -> Plan {
         let mut plan = Plan::default();
-        let cluster = view.get::<Cluster>(&key.namespace, &key.name).filter(|cluster| !cluster.is_deleting());
-        let of_cluster = |record: &&Arc<Record>| CLUSTER.get(&record.meta).as_ref() == Some(key);
-        let kept: Vec<&Arc<Record>> = view.records(&SECRETS, Some(NODE_GROUP_ACCESS_NAMESPACE)).filter(of_cluster).collect();
-        let has_groups = view
-            .records(&NODE_GROUPS, Some(&key.namespace))
-            .any(|record| record.typed::<NodeGroup>().is_some_and(|group| *group.spec.cluster_ref == *key.name));
-        let wanted = cluster.filter(|_| has_groups);
-        let id = wanted.as_ref().map(|cluster| cluster.cluster_id().to_string());
-        for secret in kept.iter().filter(|secret| id.as_deref() != Some(&secret.key.name)) {
-            let options = DeleteOptions { uid: secret.meta.uid.clone(), ..DeleteOptions::default() };
-            plan.operations.push(Operation::Delete { resource: SECRETS, key: secret.key.clone(), options });
+        if *key.namespace == *NODE_GROUP_ACCESS_NAMESPACE {
+            let needs_it = |owner: Key| with_groups(view, &owner).is_some_and(|cluster| *cluster.cluster_id().as_str() == *key.name);
+            let is_unused = |secret: &&Arc<Record>| CLUSTER.get(&secret.meta).is_some_and(|owner| !needs_it(owner));
+            plan.operations.extend(view.record(&SECRETS, key).filter(is_unused).map(|secret| delete(secret)));
+            return plan;
         }
+        let id = view.get::<Cluster>(&key.namespace, &key.name).map(|cluster| cluster.cluster_id().to_string());
+        let present = id.as_deref().and_then(|id| view.record(&SECRETS, &Key::new(NODE_GROUP_ACCESS_NAMESPACE, id)));
+        let present = present.filter(|secret| CLUSTER.get(&secret.meta).as_ref() == Some(key));
+        let wanted = with_groups(view, key);
+        plan.operations.extend(present.filter(|_| wanted.is_none()).map(|secret| delete(secret)));
         let (Some(cluster), Some(id)) = (wanted.filter(|cluster| cluster.is_ready()), id) else {
             memory.remove(key);
             return plan;
         };
-        let present = kept.iter().find(|secret| *secret.key.name == *id);
         let expires = present.and_then(|secret| EXPIRES.get(&secret.meta)).unwrap_or_default();
         let renew_at = Timestamp::from_micros(expires.as_micros() - i64::try_from(RENEW.as_micros()).unwrap_or(0));
         // A leader whose clock was ahead has issued a certificate that is not valid yet.
@@ -105,6 +104,17 @@ impl Reconciler for NodeGroupAccessReconciler {
         }
         plan
     }
+}
+
+/// The cluster, if it needs a credential.
+fn with_groups(view: &View, key: &Key) -> Option<Arc<Cluster>> {
+    let cluster = view.get::<Cluster>(&key.namespace, &key.name).filter(|cluster| !cluster.is_deleting())?;
+    view.list::<NodeGroup>(Some(&key.namespace)).any(|group| *group.spec.cluster_ref == *key.name).then_some(cluster)
+}
+
+fn delete(secret: &Record) -> Operation {
+    let options = DeleteOptions { uid: secret.meta.uid.clone(), ..DeleteOptions::default() };
+    Operation::Delete { resource: SECRETS, key: secret.key.clone(), options }
 }
 
 /// The effect's answer as a Secret: `{"kubeconfig": base64, "expires": seconds}`.
@@ -140,9 +150,16 @@ fn cluster_of_group(_: &View, change: &ObjectChange) -> Vec<Key> {
     groups.map(|group| Key::new(group.namespace(), group.spec.cluster_ref.as_str())).collect()
 }
 
+/// A Secret is a key of its own, because a cluster that is gone no longer tells its id.
+fn secret_of_removed(_: &View, change: &ObjectChange) -> Vec<Key> {
+    let removed = change.old.as_ref().filter(|old| change.new.as_ref().is_none_or(|new| new.uid() != old.uid()));
+    let id = removed.and_then(|old| old.typed::<Cluster>()).map(|cluster| cluster.cluster_id());
+    id.map(|id| Key::new(NODE_GROUP_ACCESS_NAMESPACE, id.as_str())).into_iter().collect()
+}
+
 fn cluster_of_secret(_: &View, change: &ObjectChange) -> Vec<Key> {
     let record = change.new.as_ref().or(change.old.as_ref()).filter(|record| &*record.key.namespace == NODE_GROUP_ACCESS_NAMESPACE);
-    record.and_then(|record| CLUSTER.get(&record.meta)).into_iter().collect()
+    record.and_then(|record| Some([CLUSTER.get(&record.meta)?, record.key.clone()])).into_iter().flatten().collect()
 }
 
 #[cfg(test)]
@@ -224,5 +241,10 @@ mod tests {
         view.apply(record, None);
         let gone = run(&view, &mut memory, &effects, 300);
         assert!(matches!(&gone.operations[..], [Operation::Delete { key, .. }] if &*key.namespace == NODE_GROUP_ACCESS_NAMESPACE), "{gone:?}");
+
+        let removal = crate::testing::remove(&mut view, CLUSTERS, key.clone());
+        let [secret] = &secret_of_removed(&view, &removal)[..] else { panic!("the removal names one Secret") };
+        let orphaned = crate::testing::plan_at(&reconciler, secret, &view, Timestamp::from_secs(400), &mut memory);
+        assert_eq!(orphaned.operations, gone.operations, "a credential also goes after its cluster");
     }
 }

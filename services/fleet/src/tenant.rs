@@ -40,10 +40,15 @@ impl Reconciler for TenantReconciler {
         let of_namespace = |_: &View, change: &ObjectChange| tenant_of_namespace(&change.reference.key.name).map(Key::cluster).into_iter().collect();
         let of_cluster =
             |_: &View, change: &ObjectChange| tenant_of_namespace(&change.reference.key.namespace).map(Key::cluster).into_iter().collect();
+        // The status only counts the clusters.
+        let if_added_or_removed = |_: &View, change: &ObjectChange| {
+            let tenant = tenant_of_namespace(&change.reference.key.namespace).filter(|_| change.old.is_none() || change.new.is_none());
+            tenant.map(Key::cluster).into_iter().collect()
+        };
         vec![
             Trigger::itself(TENANTS),
             Trigger { resource: NAMESPACES, keys: of_namespace },
-            Trigger { resource: CLUSTERS, keys: of_cluster },
+            Trigger { resource: CLUSTERS, keys: if_added_or_removed },
             Trigger { resource: ROLE_BINDINGS, keys: of_cluster },
         ]
     }

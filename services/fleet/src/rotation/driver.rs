@@ -1,6 +1,6 @@
 //! The I/O of key rotation: follows the Secrets that have work, and advances each by one step at a time.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -63,7 +63,7 @@ impl Driver {
             let mut tasks = JoinSet::new();
             let mut running: BTreeMap<Target, AbortHandle> = BTreeMap::new();
             let changed = |secrets: &Objects<Value>| {
-                let pending: Vec<Target> = secrets.values().filter_map(|secret| Target::of(secret)).collect();
+                let pending: BTreeSet<Target> = secrets.values().filter_map(|secret| Target::of(secret)).collect();
                 running.extract_if(.., |target, _| !pending.contains(target)).for_each(|(_, task)| task.abort());
                 while tasks.try_join_next().is_some() {}
                 for target in pending {
