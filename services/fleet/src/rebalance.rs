@@ -1,9 +1,10 @@
 //! Plans moves that even out the number of replicas on the hosts, without making any cluster's spread over zones worse.
 //! Then it evens out the leaders, which run the controllers and so need more memory and CPU.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use wheelhouse_base::HostName;
+use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_kinds::fleet::annotations::TRANSFER_LEADERSHIP;
 
 use crate::placement::HostFacts;
@@ -29,20 +30,32 @@ pub struct Move {
     pub to: HostName,
 }
 
+/// Whether exactly the ordered members vote and serve.
+pub fn is_whole(cluster: &Cluster) -> bool {
+    let Some(status) = cluster.status.as_ref().filter(|status| status.observed_generation == cluster.generation()) else { return false };
+    cluster.is_ready() && status.members.len() == cluster.spec.members.len() && status.members.iter().all(|member| member.ready && member.voter)
+}
+
 /// Returns moves to carry out in order. Each goes to a host with at least two replicas fewer, so the plan is finite.
 pub fn plan(hosts: &[HostFacts], mut groups: Vec<Group>) -> Vec<Move> {
     let zones: BTreeMap<&HostName, &str> = hosts.iter().map(|host| (&host.name, host.zone.as_str())).collect();
-    let count = |host: &HostFacts| groups.iter().filter(|group| group.hosts.contains(&host.name)).count();
+    let mut held: BTreeMap<HostName, BTreeSet<usize>> = BTreeMap::new();
+    for (index, group) in groups.iter().enumerate() {
+        group.hosts.iter().for_each(|host| _ = held.entry(host.clone()).or_default().insert(index));
+    }
+    let count = |host: &HostFacts| held.get(&host.name).map_or(0, BTreeSet::len);
     let mut loads: Vec<(usize, &HostFacts)> = hosts.iter().map(|host| (count(host), host)).collect();
     let mut moves = Vec::new();
     loop {
         loads.sort_by_key(|&(load, host)| (load, &host.name));
-        let Some(next) = next_move(&loads, &groups, &zones) else { return moves };
+        let Some(next) = next_move(&loads, &groups, &held, &zones) else { return moves };
         for (load, host) in &mut loads {
             *load = *load + usize::from(host.name == next.to) - usize::from(host.name == next.from);
         }
         groups[next.group].hosts.retain(|host| *host != next.from);
         groups[next.group].hosts.push(next.to.clone());
+        held.entry(next.from.clone()).or_default().remove(&next.group);
+        held.entry(next.to.clone()).or_default().insert(next.group);
         moves.push(next);
     }
 }
@@ -73,15 +86,20 @@ pub fn plan_leaders(hosts: &[HostFacts], groups: &[Group]) -> Vec<Move> {
     }
 }
 
-/// From the fullest host to the emptiest one that some cluster allows. `loads` is ascending.
-fn next_move(loads: &[(usize, &HostFacts)], groups: &[Group], zones: &BTreeMap<&HostName, &str>) -> Option<Move> {
+/// From the fullest host to the emptiest one that some cluster allows. `loads` is ascending, and `held` has each host's groups.
+fn next_move(
+    loads: &[(usize, &HostFacts)],
+    groups: &[Group],
+    held: &BTreeMap<HostName, BTreeSet<usize>>,
+    zones: &BTreeMap<&HostName, &str>,
+) -> Option<Move> {
     for &(high, from) in loads.iter().rev() {
         for &(_, to) in loads.iter().filter(|(low, to)| low + 2 <= high && to.takes_replicas && !to.evacuates) {
             let fits = |group: &Group| {
                 let in_zone = |zone: &str| group.hosts.iter().filter(|host| **host != from.name && zones.get(host) == Some(&zone)).count();
-                group.is_movable && group.hosts.contains(&from.name) && !group.hosts.contains(&to.name) && in_zone(&to.zone) <= in_zone(&from.zone)
+                group.is_movable && !group.hosts.contains(&to.name) && in_zone(&to.zone) <= in_zone(&from.zone)
             };
-            let fitting = groups.iter().enumerate().filter(|(_, group)| fits(group));
+            let fitting = held.get(&from.name).into_iter().flatten().map(|index| (*index, &groups[*index])).filter(|(_, group)| fits(group));
             if let Some((group, _)) = fitting.min_by_key(|(_, group)| group.leader.as_ref() == Some(&from.name)) {
                 return Some(Move { group, from: from.name.clone(), to: to.name.clone() });
             }

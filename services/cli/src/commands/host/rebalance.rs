@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use wheelhouse_base::{HostName, ReplicaId};
 use wheelhouse_client::{Client, ListOptions, PatchKind};
 use wheelhouse_fleet::facts::facts;
-use wheelhouse_fleet::rebalance::{Group, Move, plan};
+use wheelhouse_fleet::rebalance::{Group, Move, is_whole, plan};
 use wheelhouse_kinds::fleet::cluster::Member;
 use wheelhouse_kinds::fleet::cluster::upgrade::{Minor, offered};
 use wheelhouse_kinds::fleet::{Cluster, GROUP, Host, VERSION};
@@ -60,12 +60,6 @@ pub(super) fn group(cluster: &Cluster, offered: &[Minor]) -> Group {
         leader: cluster.status.as_ref().and_then(|status| status.leader.parse().ok()),
         is_movable: !cluster.is_system() && is_whole(cluster) && cluster.minor().is_some_and(|minor| offered.contains(&minor)),
     }
-}
-
-/// Whether exactly the ordered members vote and serve.
-fn is_whole(cluster: &Cluster) -> bool {
-    let Some(status) = cluster.status.as_ref().filter(|status| status.observed_generation == cluster.generation()) else { return false };
-    cluster.is_ready() && status.members.len() == cluster.spec.members.len() && status.members.iter().all(|member| member.ready && member.voter)
 }
 
 async fn carry_out(client: &Client, planned: &Cluster, step: &Move) -> Result<(), CliError> {
