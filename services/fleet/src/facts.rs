@@ -34,14 +34,20 @@ pub fn hosts_for(view: &View, minors: &[&str]) -> Vec<HostFacts> {
     view.list::<Host>(None).filter_map(|host| suited(&host)).collect()
 }
 
+/// `None` for a host that does not exist.
+pub(crate) fn of_host(view: &View, name: &HostName) -> Option<HostFacts> {
+    facts(&*view.get::<Host>("", name.as_str())?)
+}
+
 /// `None` for an invalid name.
 pub fn facts(host: &Host) -> Option<HostFacts> {
     let name: HostName = host.name().parse().ok()?;
-    let status = host.status.clone().unwrap_or_default();
+    let unreported = HostStatus::default();
+    let status = host.status.as_ref().unwrap_or(&unreported);
     let ready = conditions::find(&status.conditions, READY);
     let is_ready = ready.is_some_and(|c| c.status == "True");
     let created = || host.metadata.creation_timestamp.as_ref().map_or(Timestamp::from_secs(0), |t| Timestamp::from_secs(t.0.as_second()));
-    let capacity = replica_capacity(&status);
+    let capacity = replica_capacity(status);
     let reason = if !is_ready {
         match ready.map(|c| c.reason.as_str()) {
             Some(reason::DRAINING) => "draining",

@@ -33,6 +33,7 @@ pub mod service_settings;
 pub mod tenant;
 #[cfg(test)]
 mod testing;
+mod tombstones;
 
 use std::sync::Arc;
 
@@ -50,5 +51,6 @@ pub fn reconcilers(settings: cluster::Settings) -> Vec<Arc<dyn AnyReconciler>> {
         Arc::new(overdue::DelayOverdue(expiry::SettingsReconciler)),
         Arc::new(overdue::DelayOverdue(leftovers::LeftoverReconciler)),
         Arc::new(meter::MeterReconciler),
+        Arc::new(tombstones::TombstoneReconciler { patience }),
     ]
 }

@@ -19,7 +19,8 @@ use wheelhouse_kinds::fleet::conditions::{self, ARCHIVED, READY, Reading, reason
 use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica, Host, SYSTEM_NAMESPACE, annotations};
 use wheelhouse_kinds::plan::Operation;
 
-use super::{Subject, replicas, restores};
+use super::replicas::{self, has_failed};
+use super::{Subject, restores};
 use crate::names::{SERVICE_SETTINGS, SETTINGS_KEY};
 use crate::service_settings;
 
@@ -229,7 +230,9 @@ fn is_due(subject: &Subject<'_>) -> bool {
 
 /// The leader's result, or what it is waiting for.
 fn confirmation(subject: &Subject<'_>) -> Result<Reading<'static>, Reading<'static>> {
-    let leader = replicas::leader(&subject.replicas).filter(|leader| subject.serves(leader) && is_current(subject, leader));
+    // A replica of an earlier group may have reported a higher term.
+    let current: Vec<_> = group(subject).cloned().collect();
+    let leader = replicas::leader(&current).filter(|leader| subject.serves(leader));
     let Some((leader, status)) = leader.and_then(|leader| Some((leader, leader.status.as_ref()?))) else {
         return Err(unconfirmed("waiting for a leader to archive the last changes"));
     };
@@ -268,18 +271,9 @@ fn group<'a>(subject: &'a Subject<'_>) -> impl Iterator<Item = &'a Arc<ControlPl
     subject.replicas.iter().filter(move |replica| replica.spec.replica_id.0 > after && !replica.is_deleting())
 }
 
-fn is_current(subject: &Subject<'_>, replica: &ControlPlaneReplica) -> bool {
-    group(subject).any(|other| other.spec.replica_id == replica.spec.replica_id)
-}
-
 /// Whether a replica is ordered to run without clients.
 fn is_quiet(replica: &ControlPlaneReplica) -> bool {
     replica.spec.suspended && replica.spec.moving
-}
-
-fn has_failed(replica: &ControlPlaneReplica) -> bool {
-    let ready = replica.status.as_ref().and_then(|status| conditions::find(&status.conditions, READY));
-    ready.is_some_and(|ready| [reason::LOST, reason::FAULTED, reason::UNREADABLE].contains(&ready.reason.as_str()))
 }
 
 /// A deletion must not wait for such a cluster: it may be the way to free its hosts' memory or disks.

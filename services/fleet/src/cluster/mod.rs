@@ -9,6 +9,7 @@
 //! It also lets each member's host read the cluster's wrapped keys, and no other's: one Role and one RoleBinding for each bundle.
 //!
 //! Memory after a leader change: empty. Proofs that failed are tried again at once; what was proven is in the status and stays.
+//! The first reconcile rebuilds the ledger of placements from the objects.
 
 mod addresses;
 pub mod archiving;
@@ -17,12 +18,15 @@ mod difference;
 mod founding;
 mod health;
 mod issuer;
+mod ledger;
 mod limits;
 mod removal;
 mod replicas;
 mod restores;
 mod status;
 mod system_size;
+mod triggers;
+mod turns;
 mod upgrades;
 
 use std::collections::BTreeMap;
@@ -36,18 +40,22 @@ use wheelhouse_base::{ClusterId, HostName, ReplicaId, Timestamp};
 use wheelhouse_kinds::fleet::annotations::CLUSTER;
 use wheelhouse_kinds::fleet::cluster::FINALIZER;
 use wheelhouse_kinds::fleet::conditions::{self, READY};
-use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica, Host, SYSTEM_NAMESPACE, Tenant, tenant_namespace, tenant_of_namespace};
+use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica, Host, SYSTEM_NAMESPACE, Tenant, tenant_of_namespace};
 use wheelhouse_kinds::plan::{Effect, EffectKind, Operation, PatchStrategy, Plan};
 use wheelhouse_kinds::reconciler::{Context, Reconciler, Trigger};
 use wheelhouse_kinds::view::{Key, ObjectChange, View};
 
 use self::custody::Custody;
+pub use self::ledger::MOVES_PER_HOST;
+use self::ledger::{Claim, Ledger};
+pub(crate) use self::replicas::remove_finalizer;
 pub use self::restores::{NO_ARCHIVE, OWN_BUCKET, restore_patch};
+pub use self::turns::WAITING_FOR_TURN;
 pub use self::upgrades::{PREPARE_TIMEOUT, upgrade_patch};
 use crate::facts;
 use crate::host::Patience;
 use crate::names::{CLUSTER_LABEL, CLUSTERS, CONFIG_MAPS, HOSTS, REPLICAS, ROLE_BINDINGS, ROLES, SECRETS, SERVICE_SETTINGS, TENANTS, bundle_name, host_user};
-use crate::placement::{Placement, Wanted, place};
+use crate::placement::{HostFacts, Placement, Wanted, place};
 
 /// How long after a failed effect the next attempt is made.
 const RETRY: Duration = Duration::from_secs(1);
@@ -79,6 +87,8 @@ pub struct Memory {
     attempts: u64,
     retry_at: Option<Timestamp>,
     upgrade: upgrades::Waiting,
+    /// What all clusters share. Only the queue's key has it.
+    ledger: Option<Box<Ledger>>,
 }
 
 /// One cluster and what belongs to it.
@@ -104,10 +114,10 @@ impl Reconciler for ClusterReconciler {
 
     fn triggers(&self) -> Vec<Trigger> {
         vec![
-            Trigger::itself(CLUSTERS),
+            Trigger { resource: CLUSTERS, keys: triggers::cluster_and_queue },
             Trigger { resource: REPLICAS, keys: cluster_of_replica },
-            Trigger { resource: HOSTS, keys: clusters_if_host_matters },
-            Trigger { resource: TENANTS, keys: clusters_of_tenant },
+            Trigger { resource: HOSTS, keys: triggers::clusters_if_host_matters },
+            Trigger { resource: TENANTS, keys: triggers::clusters_if_tenant_matters },
             Trigger { resource: SECRETS, keys: cluster_of_bundle },
             Trigger { resource: CONFIG_MAPS, keys: clusters_if_settings_changed },
             Trigger { resource: crate::names::NODE_GROUPS, keys: addresses::cluster_if_changed },
@@ -115,14 +125,32 @@ impl Reconciler for ClusterReconciler {
     }
 
     fn reconcile(&self, key: &Key, view: &View, cx: &Context<'_>, memories: &mut Memories) -> Plan {
+        let ledger = memories.remove(&turns::queue()).and_then(|memory| memory.ledger);
+        let mut ledger = ledger.unwrap_or_else(|| Box::new(turns::rebuild(view, &self.settings, cx)));
+        let plan = if *key == turns::queue() {
+            turns::serve_queue(view, &self.settings, cx, &mut ledger)
+        } else {
+            self.reconcile_cluster(key, view, cx, memories, &mut ledger)
+        };
+        memories.insert(turns::queue(), Memory { ledger: Some(ledger), ..Memory::default() });
+        plan
+    }
+}
+
+impl ClusterReconciler {
+    fn reconcile_cluster(&self, key: &Key, view: &View, cx: &Context<'_>, memories: &mut Memories, ledger: &mut Ledger) -> Plan {
         let Some(cluster) = view.get::<Cluster>(&key.namespace, &key.name) else {
             memories.remove(key);
+            ledger.stop_waiting(key);
+            ledger.record(key, Claim::default(), view, cx.now);
             return Plan::default();
         };
         let memory = memories.entry(key.clone()).or_default();
-        let id = cluster.cluster_id();
-        let replicas = replicas::existing(view, &id, cluster.spec.last_replica_id);
-        let mut subject = Subject { cluster, id, replicas, view, settings: &self.settings, now: cx.now };
+        let mut subject = Subject::of(cluster, view, &self.settings, cx.now);
+        // A decision whose write has failed is made again, with the hosts as they are now.
+        if cx.failure.is_some() || subject.cluster.is_deleting() {
+            turns::record(&subject, ledger);
+        }
         let is_deleting = subject.cluster.is_deleting() && !subject.cluster.is_system();
         let only = |operations| Plan { operations, ..Plan::default() };
         match custody::check(&subject) {
@@ -142,12 +170,11 @@ impl Reconciler for ClusterReconciler {
             return only(vec![resize]);
         }
 
-        let after = restores::after_replica_id(&subject.cluster);
-        let superseded: Vec<_> = subject.replicas.extract_if(.., |replica| replica.spec.replica_id.0 <= after).collect();
+        let superseded = subject.take_superseded();
         let mut plan = only(restores::retire(&subject, &superseded).into_iter().chain(custody::withdraw_offer(&subject)).collect());
         plan.operations.extend(archiving::acknowledge_request(&subject));
-        let placement = subject.placement();
-        let settled = subject.order_members(&placement, &mut plan);
+        let decision = turns::decide(&subject, ledger, false);
+        let settled = subject.order_members(&decision.placement, &mut plan);
         let keyed = subject.ensure_keys(cx, memory, &mut plan);
         if settled && keyed {
             plan.operations.extend(crate::import::forget_keys(&subject.cluster));
@@ -160,23 +187,52 @@ impl Reconciler for ClusterReconciler {
         if plan.operations.is_empty() {
             plan.operations = health::expire(&subject);
         }
-        status::report(&subject, &placement, cx, memory, &mut plan);
+        status::report(&subject, &decision, cx, memory, &mut plan);
         let replacements = subject.replicas.iter().filter_map(|replica| replicas::replace_at(&subject, replica)).filter(|at| *at > cx.now);
         let founding = founding::all_found_at(&subject).filter(|at| *at > cx.now);
-        if let Some(at) = replacements.chain(placement.look_again).chain(founding).min() {
+        let has_former = !superseded.is_empty() || subject.replicas.len() > subject.cluster.spec.members.len();
+        let former = has_former.then(|| cx.now.plus(removal::LOOK_AGAIN));
+        if let Some(at) = replacements.chain(decision.placement.look_again).chain(founding).chain(former).min() {
             plan.requeue_no_later_than(at);
         }
         plan
     }
 }
 
-impl Subject<'_> {
-    fn placement(&self) -> Placement {
-        let (best, spec) = (self.best_placement(), &self.cluster.spec);
-        if founding::is_pending(self) { Placement { members: spec.members.clone(), last_replica_id: spec.last_replica_id, ..best } } else { best }
+impl<'a> Subject<'a> {
+    fn of(cluster: Arc<Cluster>, view: &'a View, settings: &'a Settings, now: Timestamp) -> Self {
+        let id = cluster.cluster_id();
+        let replicas = replicas::existing(view, &id, cluster.spec.last_replica_id);
+        Self { cluster, id, replicas, view, settings, now }
     }
 
+    fn key(&self) -> Key {
+        Key::new(self.cluster.namespace(), self.cluster.name())
+    }
+
+    /// Removes the replicas of earlier groups, and returns them.
+    fn take_superseded(&mut self) -> Vec<Arc<ControlPlaneReplica>> {
+        let after = restores::after_replica_id(&self.cluster);
+        self.replicas.extract_if(.., |replica| replica.spec.replica_id.0 <= after).collect()
+    }
+
+    /// The members that it would have if no other cluster were being placed.
     fn best_placement(&self) -> Placement {
+        self.stable_placement().unwrap_or_else(|| self.place_on(&self.hosts()))
+    }
+
+    /// The present members, if they are all that it needs. That is the usual case, and it reads only their hosts.
+    fn stable_placement(&self) -> Option<Placement> {
+        let members = &self.cluster.spec.members;
+        let hosts: Vec<HostFacts> = members.iter().filter_map(|member| facts::of_host(self.view, &member.host)).collect();
+        Some(self.place_on(&hosts)).filter(|placement| placement.missing.is_none() && placement.members == *members)
+    }
+
+    fn hosts(&self) -> Vec<HostFacts> {
+        facts::hosts_for(self.view, &upgrades::needed_minors(self).collect::<Vec<_>>())
+    }
+
+    fn place_on(&self, hosts: &[HostFacts]) -> Placement {
         let spec = &self.cluster.spec;
         let given_up = |replica: &ControlPlaneReplica| replicas::replace_at(self, replica).is_some_and(|at| at <= self.now);
         let lost: Vec<ReplicaId> = self.replicas.iter().filter(|r| replicas::is_lost(r) || given_up(r)).map(|r| r.spec.replica_id).collect();
@@ -189,7 +245,7 @@ impl Subject<'_> {
             starts_small: self.cluster.is_system(),
             gone_after: self.settings.patience.gone_after,
         };
-        place(wanted, &facts::hosts_for(self.view, &upgrades::needed_minors(self).collect::<Vec<_>>()), self.now)
+        place(wanted, hosts, self.now)
     }
 
     /// Writes the finalizer and the members. True when both are as they should be, so that replicas may be made of them.
@@ -304,24 +360,11 @@ fn cluster_of_replica(_: &View, change: &ObjectChange) -> Vec<Key> {
     replica.map(|r| Key::new(r.spec.cluster_ref.namespace.as_str(), r.spec.cluster_ref.name.as_str())).into_iter().collect()
 }
 
-fn clusters_if_host_matters(view: &View, change: &ObjectChange) -> Vec<Key> {
-    let host = |record: &Option<Arc<wheelhouse_kinds::view::Record>>| record.as_ref().and_then(|r| r.typed::<Host>());
-    if !facts::matters(host(&change.old).as_deref(), host(&change.new).as_deref()) {
-        return Vec::new();
-    }
-    view.records(&CLUSTERS, None).map(|r| r.key.clone()).collect()
-}
-
 fn clusters_if_settings_changed(view: &View, change: &ObjectChange) -> Vec<Key> {
     if change.reference.key != Key::new(SYSTEM_NAMESPACE, SERVICE_SETTINGS) {
         return Vec::new();
     }
     view.records(&CLUSTERS, None).map(|r| r.key.clone()).collect()
-}
-
-fn clusters_of_tenant(view: &View, change: &ObjectChange) -> Vec<Key> {
-    let namespace = tenant_namespace(&change.reference.key.name);
-    view.records(&CLUSTERS, Some(&namespace)).map(|r| r.key.clone()).collect()
 }
 
 fn cluster_of_bundle(_: &View, change: &ObjectChange) -> Vec<Key> {

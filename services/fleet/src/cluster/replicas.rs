@@ -36,6 +36,11 @@ pub(super) fn is_lost(replica: &ControlPlaneReplica) -> bool {
     ready.is_some_and(|c| c.status == "False" && c.reason == reason::LOST)
 }
 
+pub(super) fn has_failed(replica: &ControlPlaneReplica) -> bool {
+    let ready = replica.status.as_ref().and_then(|status| conditions::find(&status.conditions, READY));
+    ready.is_some_and(|ready| [reason::LOST, reason::FAULTED, reason::UNREADABLE].contains(&ready.reason.as_str()))
+}
+
 /// When a faulted replica is replaced. Never while most members do not serve: the fault may be in every copy, and a new replica would get no data.
 pub(super) fn replace_at(subject: &Subject<'_>, replica: &ControlPlaneReplica) -> Option<Timestamp> {
     let faulted = conditions::find(&replica.status.as_ref()?.conditions, READY).filter(|ready| ready.reason == reason::FAULTED)?;
@@ -169,9 +174,13 @@ pub(super) fn delete(replica: &ControlPlaneReplica) -> Operation {
 /// Lets a deleted replica go whose host will not say that it is destroyed: the host is deleted, or silent for so long that it is given up. Should it
 /// come back, it finds that the replica is not its any more and quarantines it.
 pub(super) fn release(subject: &Subject<'_>, replica: &ControlPlaneReplica) -> Option<Operation> {
-    let host = facts::hosts(subject.view).into_iter().find(|h| h.name == replica.spec.host);
+    let host = facts::of_host(subject.view, &replica.spec.host);
     let gone = host.is_none_or(|h| h.is_gone(subject.settings.patience.gone_after, subject.now));
-    if !gone || !replica.has_finalizer(FINALIZER) {
+    remove_finalizer(replica).filter(|_| gone)
+}
+
+pub(crate) fn remove_finalizer(replica: &ControlPlaneReplica) -> Option<Operation> {
+    if !replica.has_finalizer(FINALIZER) {
         return None;
     }
     let rest: Vec<&String> = replica.metadata.finalizers.iter().flatten().filter(|f| *f != FINALIZER).collect();

@@ -8,11 +8,12 @@ use wheelhouse_kinds::fleet::conditions::{self, ARCHIVED, DEGRADED, PLACED, PROG
 use wheelhouse_kinds::plan::{Effect, EffectKind, EventNote, EventType, Operation, Plan};
 use wheelhouse_kinds::reconciler::Context;
 
+use super::turns::{self, Decision};
 use super::{Memory, RETRY, Subject, health, limits, replicas, restores, upgrades};
 use crate::placement::Placement;
 
 /// Computes the status, asks for a proof where one is due, and writes the status if it changed.
-pub(super) fn report(subject: &Subject<'_>, placement: &Placement, cx: &Context<'_>, memory: &mut Memory, plan: &mut Plan) {
+pub(super) fn report(subject: &Subject<'_>, decision: &Decision, cx: &Context<'_>, memory: &mut Memory, plan: &mut Plan) {
     let old = subject.cluster.status.clone().unwrap_or_default();
     let leader = replicas::leader(&subject.replicas).filter(|r| subject.serves(r));
     let voters = leader.and_then(|r| r.status.as_ref()).map(|s| s.voters.clone()).unwrap_or_default();
@@ -47,7 +48,8 @@ pub(super) fn report(subject: &Subject<'_>, placement: &Placement, cx: &Context<
     super::issuer::report(subject, &mut status, plan);
     let term = leader.and_then(|r| r.status.as_ref()).map(|s| s.term);
     let readiness = readiness(subject, &mut status, term, cx, memory, plan);
-    let (progressing, placed) = (progress(subject, &status), placed(placement));
+    let progressing = if decision.is_waiting { turns::waiting_reading() } else { progress(subject, &status) };
+    let placed = placed(&decision.placement);
     let mut conditions = old.conditions.clone();
     let degraded = if readiness.status == Some(true) { health::degraded(subject, &status, plan) } else { None };
     conditions.retain(|condition| condition.type_ != DEGRADED || degraded.is_some());
@@ -84,9 +86,16 @@ pub(super) fn refuse_origin(subject: &Subject<'_>) -> Option<Operation> {
     not_ready(subject, reason::RESTORE_FAILED, "the source belongs to another cluster; delete this one")
 }
 
-/// Ends the readiness of a deleted cluster, which may wait long for its last upload.
-pub(super) fn announce_deletion(subject: &Subject<'_>) -> Option<Operation> {
-    subject.cluster.is_ready().then(|| not_ready(subject, reason::DELETING, "the cluster is being deleted"))?
+/// Ends the readiness of a deleted cluster, which may wait long for its last upload or for a host, and says what it waits for.
+pub(super) fn announce_deletion(subject: &Subject<'_>, message: &str) -> Option<Operation> {
+    let mut conditions = subject.cluster.status.clone().unwrap_or_default().conditions;
+    let was_ready = conditions::find(&conditions, READY).is_some_and(|ready| ready.status == "True" || ready.reason == reason::DELETING);
+    let mut changed = false;
+    for (kind, status) in [(PROGRESSING, true)].into_iter().chain(was_ready.then_some((READY, false))) {
+        let reading = Reading { kind, status: Some(status), reason: reason::DELETING, message: message.to_owned() };
+        changed |= conditions::set(&mut conditions, reading, subject.cluster.generation(), subject.now);
+    }
+    changed.then(|| subject.patch_cluster("status", json!({"metadata": {"uid": subject.cluster.uid()}, "status": {"conditions": conditions}})))
 }
 
 fn not_ready(subject: &Subject<'_>, reason: &'static str, message: &str) -> Option<Operation> {
