@@ -20,6 +20,7 @@ pub mod facts;
 pub mod host;
 mod import;
 pub mod key_pool;
+mod leaders;
 pub mod leftovers;
 pub mod meter;
 pub mod names;
@@ -52,5 +53,6 @@ pub fn reconcilers(settings: cluster::Settings) -> Vec<Arc<dyn AnyReconciler>> {
         Arc::new(overdue::DelayOverdue(leftovers::LeftoverReconciler)),
         Arc::new(meter::MeterReconciler),
         Arc::new(tombstones::TombstoneReconciler { patience }),
+        Arc::new(leaders::LeaderReconciler { patience }),
     ]
 }
