@@ -31,6 +31,8 @@ pub mod placement;
 pub mod rebalance;
 pub mod rotation;
 pub mod service_settings;
+#[cfg(test)]
+mod simulation;
 pub mod tenant;
 #[cfg(test)]
 mod testing;
