@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 use crate::engine::{DiskPressure, Durability, Engine, Family, Op, Progress};
 use crate::group::GroupId;
 use crate::group_disk::{self, GroupDisk};
+use crate::latency::Latency;
 use crate::memory::MemoryDisk;
 use crate::rocksdb_engine::RocksEngine;
 use crate::seal::DataKey;
@@ -52,7 +53,7 @@ pub enum OpenGroupError {
 pub struct HostDisk {
     engine: Arc<dyn Engine>,
     writer: Arc<Writer>,
-    open: Mutex<HashSet<GroupId>>,
+    open: Arc<Mutex<HashSet<GroupId>>>,
     thread: Mutex<Option<JoinHandle<()>>>,
     on_thread: bool,
     held_bytes: Arc<AtomicUsize>,
@@ -73,6 +74,18 @@ impl HeldShare {
 impl Drop for HeldShare {
     fn drop(&mut self) {
         self.total.fetch_sub(self.bytes, Ordering::Relaxed);
+    }
+}
+
+/// Keeps a group from being opened, until it is dropped.
+struct Reserved {
+    id: GroupId,
+    open: Arc<Mutex<HashSet<GroupId>>>,
+}
+
+impl Drop for Reserved {
+    fn drop(&mut self) {
+        self.open.lock().remove(&self.id);
     }
 }
 
@@ -111,12 +124,22 @@ impl HostDisk {
                 None
             }
         };
-        Arc::new(Self { engine, writer, open: Mutex::default(), thread: Mutex::new(thread), on_thread, held_bytes: Arc::default() })
+        Arc::new(Self { engine, writer, open: Arc::default(), thread: Mutex::new(thread), on_thread, held_bytes: Arc::default() })
     }
 
     /// Reports the duration of each synced write from now on. Only the first observer counts.
     pub fn observe_syncs(&self, observer: impl Fn(Duration) + Send + Sync + 'static) {
         self.writer.sync_observer.get_or_init(|| Box::new(observer));
+    }
+
+    /// Never waits for the disk.
+    pub fn latency(&self) -> Latency {
+        self.writer.stopwatch.read()
+    }
+
+    /// Queues a sync without data, so that [`latency`](Self::latency) also knows an idle disk.
+    pub fn probe(&self) {
+        self.submit(Vec::new(), Durability::Synced, None);
     }
 
     /// The size and free space of the file system. `None` if they are unreadable.
@@ -160,17 +183,24 @@ impl HostDisk {
         Ok(groups)
     }
 
-    /// Removes everything a group has on this disk, down to the files, and calls `done` when it is gone (tens of milliseconds). The group
-    /// must be closed. Destroying the wrapped copies of its data key is the caller's part.
+    /// Deletes everything a group has on this disk, and calls `done` when that is durable. The group must be closed. Unless space is low, sealed
+    /// bytes that share files with larger neighbours stay until a compaction, so the caller must destroy the wrapped copies of the data key.
     pub fn destroy(&self, id: &GroupId, done: Done) {
-        if self.open.lock().contains(id) {
+        if !self.open.lock().insert(id.clone()) {
             return done(Err(DiskError::Corrupt(format!("{id} is still open"))));
         }
+        // The engine may delete the range a second time.
+        let reserved = Reserved { id: id.clone(), open: self.open.clone() };
+        let done = move |result: Result<(), DiskError>| {
+            drop(reserved);
+            done(result);
+        };
         let prefix = id.prefix();
         let (from, to) = (prefix.clone(), group_disk::after(&prefix));
         let ops = Family::ALL.map(|family| Op::DeleteRange { family, from: from.clone(), to: to.clone() }).to_vec();
         let engine = self.engine.clone();
-        let reclaim = move || engine.reclaim(&[(from, to)]).map_err(DiskError::from);
+        let needs_space = self.is_low_on_space();
+        let reclaim = move || if needs_space { engine.reclaim(&[(from, to)]) } else { engine.discard(&from, &to) }.map_err(DiskError::from);
         let on_thread = self.on_thread;
         let then: Done = Box::new(move |deleted| match deleted {
             Err(error) => done(Err(error)),

@@ -123,6 +123,11 @@ pub trait Engine: Send + Sync + 'static {
     /// Makes deleted ranges `[from, to)` vanish from the files themselves, the write-ahead log included. Slow; not called on the writer.
     fn reclaim(&self, ranges: &[(Vec<u8>, Vec<u8>)]) -> Result<(), EngineError>;
 
+    /// Frees as much of the deleted range `[from, to)` as is cheap for its size. The rest is freed later. Not called on the writer.
+    fn discard(&self, from: &[u8], to: &[u8]) -> Result<(), EngineError> {
+        self.reclaim(&[(from.to_vec(), to.to_vec())])
+    }
+
     fn space(&self) -> Result<Space, EngineError>;
 
     /// `None` for an engine that cannot be copied.

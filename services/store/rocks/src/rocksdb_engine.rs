@@ -3,6 +3,8 @@
 //! Values arrive sealed, so block compression would only burn time and is off. The state of every cluster lives in memory and the disk is
 //! read when a group starts, so the block cache is small.
 
+mod discard;
+
 use std::path::Path;
 
 use rocksdb::{
@@ -34,6 +36,12 @@ const BLOCK_BYTES: usize = 16 << 10;
 
 /// A thousand clusters fit in a few hundred table files; the cap keeps a host's descriptor count predictable.
 const MAX_OPEN_FILES: i32 = 512;
+
+/// RocksDB's own log is rotated at this size, and two files are kept.
+const MAX_INFO_LOG_BYTES: usize = 4 << 20;
+
+/// The manifest gains a record with every flush and compaction. RocksDB rewrites it beyond this size, once most of it is obsolete.
+const MAX_MANIFEST_BYTES: usize = 1 << 20;
 
 /// Each write-ahead log records the length of its predecessor. A power cut may drop the unsynced end of one log and keep the start of the next;
 /// without this, recovery replays both and leaves a hole.
@@ -80,6 +88,8 @@ impl RocksEngine {
         options.set_max_background_jobs(2);
         options.set_bytes_per_sync(1 << 20);
         options.set_keep_log_file_num(2);
+        options.set_max_log_file_size(MAX_INFO_LOG_BYTES);
+        options.set_max_manifest_file_size(MAX_MANIFEST_BYTES);
         let cache = Cache::new_lru_cache(BLOCK_CACHE_BYTES);
         let families = Family::ALL.map(|family| {
             let mut table = BlockBasedOptions::default();
@@ -115,6 +125,39 @@ impl RocksEngine {
     fn background_errors(&self) -> Result<u64, EngineError> {
         let count = self.db.property_int_value(rocksdb::properties::BACKGROUND_ERRORS).map_err(|e| failed("count errors", e))?;
         Ok(count.unwrap_or(0))
+    }
+
+    fn flush(&self, families: &[Family]) -> Result<(), EngineError> {
+        let mut flush = FlushOptions::default();
+        flush.set_wait(true);
+        for &family in families {
+            self.db.flush_cf_opt(&self.family(family), &flush).map_err(|e| failed("flush", e))?;
+        }
+        Ok(())
+    }
+
+    /// Flushes `families`, and compacts their `ranges` down to the last level.
+    fn compact(&self, families: &[Family], ranges: &[(Vec<u8>, Vec<u8>)]) -> Result<(), EngineError> {
+        self.flush(families)?;
+        let errors = self.background_errors()?;
+        let mut compact = CompactOptions::default();
+        compact.set_bottommost_level_compaction(BottommostLevelCompaction::Force);
+        compact.set_exclusive_manual_compaction(false);
+        for &family in families {
+            let handle = self.family(family);
+            for (from, to) in ranges {
+                // Not DeleteFilesInRange: it can drop the file with the tombstone and leave older keys in a file that a neighbour shares.
+                self.db.compact_range_cf_opt(&handle, Some(from), Some(to), &compact);
+            }
+            for (first, last) in small_files::runs(self.files(family)?) {
+                self.db.compact_range_cf_opt(&handle, Some(first), Some(last), &compact);
+            }
+        }
+        // The binding drops the status of a manual compaction.
+        if self.background_errors()? > errors {
+            return Err(EngineError { action: "compact", cause: format!("see {}", self.path.join("LOG").display()) });
+        }
+        Ok(())
     }
 
     /// The files of one family.
@@ -191,26 +234,11 @@ impl Engine for RocksEngine {
 
     fn reclaim(&self, ranges: &[(Vec<u8>, Vec<u8>)]) -> Result<(), EngineError> {
         // Flushing every family makes the old log files obsolete, so they go as well.
-        self.flush_buffers()?;
-        let errors = self.background_errors()?;
-        let mut compact = CompactOptions::default();
-        compact.set_bottommost_level_compaction(BottommostLevelCompaction::Force);
-        compact.set_exclusive_manual_compaction(false);
-        for family in Family::ALL {
-            let handle = self.family(family);
-            for (from, to) in ranges {
-                // Not DeleteFilesInRange: it can drop the file with the tombstone and leave older keys in a file that a neighbour shares.
-                self.db.compact_range_cf_opt(&handle, Some(from), Some(to), &compact);
-            }
-            for (first, last) in small_files::runs(self.files(family)?) {
-                self.db.compact_range_cf_opt(&handle, Some(first), Some(last), &compact);
-            }
-        }
-        // The binding drops the status of a manual compaction.
-        if self.background_errors()? > errors {
-            return Err(EngineError { action: "compact", cause: format!("see {}", self.path.join("LOG").display()) });
-        }
-        Ok(())
+        self.compact(&Family::ALL, ranges)
+    }
+
+    fn discard(&self, from: &[u8], to: &[u8]) -> Result<(), EngineError> {
+        self.discard_range(from, to)
     }
 
     fn buffered_bytes(&self) -> u64 {
@@ -219,12 +247,7 @@ impl Engine for RocksEngine {
     }
 
     fn flush_buffers(&self) -> Result<(), EngineError> {
-        let mut flush = FlushOptions::default();
-        flush.set_wait(true);
-        for family in Family::ALL {
-            self.db.flush_cf_opt(&self.family(family), &flush).map_err(|e| failed("flush", e))?;
-        }
-        Ok(())
+        self.flush(&Family::ALL)
     }
 
     fn space(&self) -> Result<Space, EngineError> {

@@ -1,6 +1,6 @@
 //! Which table files are worth merging.
 //!
-//! Deleting a group flushes every family, so each deletion leaves a small file with whatever the neighbours wrote meanwhile. Their keys only grow
+//! Deleting a group may flush a family, so a deletion can leave a small file with whatever the neighbours wrote meanwhile. Their keys only grow
 //! (log indexes, revisions), so these files never overlap and RocksDB never merges them: without this they would pile up by a few per deleted
 //! cluster for as long as the host lives.
 

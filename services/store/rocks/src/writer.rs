@@ -16,6 +16,7 @@ use std::time::{Duration, Instant};
 use parking_lot::{Condvar, Mutex};
 
 use crate::engine::{DiskPressure, Durability, Engine, EngineError, Op};
+use crate::latency::Stopwatch;
 
 /// Called once, when the job is as durable as it asked, or has failed.
 pub type Done = Box<dyn FnOnce(Result<(), DiskError>) + Send>;
@@ -70,6 +71,7 @@ pub(crate) struct Writer {
     space: Mutex<SpaceCheck>,
     /// Receives the duration of each synced write.
     pub sync_observer: OnceLock<Box<dyn Fn(Duration) + Send + Sync>>,
+    pub stopwatch: Stopwatch,
 }
 
 #[derive(Default)]
@@ -94,7 +96,15 @@ impl Writer {
     /// `space_interval`: how long an answer about free space holds. `reserve`: bytes that stay free, if not the usual share.
     pub fn new(engine: Arc<dyn Engine>, space_interval: Duration, reserve: Option<u64>) -> Arc<Self> {
         let space = Mutex::new(SpaceCheck { interval: space_interval, looked: None, pressure: DiskPressure::None, reserve });
-        Arc::new(Self { engine, queue: Mutex::default(), ready: Condvar::new(), notify: tokio::sync::Notify::new(), space, sync_observer: OnceLock::new() })
+        Arc::new(Self {
+            engine,
+            queue: Mutex::default(),
+            ready: Condvar::new(),
+            notify: tokio::sync::Notify::new(),
+            space,
+            sync_observer: OnceLock::new(),
+            stopwatch: Stopwatch::default(),
+        })
     }
 
     pub fn submit(&self, mut job: Job) {
@@ -181,6 +191,7 @@ impl Writer {
             if batch.is_empty() {
                 return;
             }
+            self.stopwatch.start();
             self.commit(batch);
         }
     }
@@ -198,6 +209,7 @@ impl Writer {
                 self.notify.notified().await;
                 continue;
             }
+            self.stopwatch.start();
             let delay = sync_delay();
             if !delay.is_zero() && batch.iter().any(|job| job.durability == Durability::Synced) {
                 tokio::time::sleep(delay).await;
@@ -216,6 +228,7 @@ impl Writer {
         }
         let timed = self.sync_observer.get().filter(|_| durability == Durability::Synced).map(|observe| (observe, Instant::now()));
         let result = if self.is_poisoned() { Err(DiskError::Poisoned) } else { self.engine.write(ops, durability).map_err(DiskError::from) };
+        self.stopwatch.stop(durability);
         if let Some((observe, began)) = timed {
             observe(began.elapsed());
         }
