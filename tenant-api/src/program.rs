@@ -1,9 +1,12 @@
 //! `wheelhouse-api`: wires the tenant API to the system control plane and serves it.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
+use wheelhouse_client::Client;
+use wheelhouse_client::kubeconfig::{KubeconfigError, client_of_file};
 use wheelhouse_runtime::handover::Handover;
 use wheelhouse_runtime::status_server::{self, Page};
 use wheelhouse_runtime::telemetry::{self, LogFormat};
@@ -28,8 +31,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let handover = Handover::inherit();
     let issuer_listen = config.issuer.issuer_url.as_ref().map(|_| config.issuer.issuer_listen);
     handover.retain(|address| [Some(config.listen), issuer_listen, config.metrics_listen].contains(&Some(address)));
-    let system = wheelhouse_client::kubeconfig::client_of_file(&config.kubeconfig).context("--kubeconfig")?;
-    let system = system.user_agent("wheelhouse-api").traced(wheelhouse_runtime::trace_context::current).patient(PATIENCE);
+    let system = connect(&config.kubeconfig).context("--kubeconfig")?;
     let operator_key = crate::state::operator_key::read(&config.operator_key)?;
     let files = CertificateFiles { certificate: config.tls_cert.clone(), key: config.tls_key.clone() };
     let certificate = files.load().context("--tls-cert and --tls-key")?;
@@ -39,6 +41,8 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let listener = handover.bind(config.listen).with_context(|| format!("cannot listen on {}", config.listen))?;
     tracing::info!(address = %config.listen, "serving the tenant API");
     let app = App::new(system, operator_key, &config);
+    let kubeconfig = config.kubeconfig.clone();
+    app.account_log.connection.reconnect_with(Box::new(move || connect(&kubeconfig).ok()));
     let issuer_certificate = crate::clusters::issuer::listener::start(&app, &config, &handover, &background)?;
     if let Some(address) = config.metrics_listen {
         let (status, metrics) = (handover.bind(address).with_context(|| format!("cannot listen on {address}"))?, app.metrics.clone());
@@ -66,4 +70,9 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     app.account_log.close(GRACE).await;
     background.stop(GRACE).await;
     Ok(())
+}
+
+/// A client of the system cluster, with a connection of its own.
+fn connect(kubeconfig: &Path) -> Result<Client, KubeconfigError> {
+    Ok(client_of_file(kubeconfig)?.user_agent("wheelhouse-api").traced(wheelhouse_runtime::trace_context::current).patient(PATIENCE))
 }

@@ -11,6 +11,7 @@
 //! skip the wait, because it is part of the check of the caller's role. Outside a request these functions do nothing.
 
 mod call;
+mod connection;
 mod difference;
 mod route;
 mod sender;

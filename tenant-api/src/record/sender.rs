@@ -11,7 +11,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use axum::http::Method;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot, watch};
 use wheelhouse_access::User;
@@ -21,6 +20,7 @@ use wheelhouse_client::Client;
 use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::metrics::Counter;
 
+use super::connection::Connection;
 use super::route::Effect;
 use crate::limits::Buckets;
 use crate::problem::Problem;
@@ -58,6 +58,7 @@ pub(super) enum Class {
 
 pub(crate) struct Sender {
     pub(super) system: Client,
+    pub connection: Connection,
     pub(super) metrics: Metrics,
     queues: Mutex<Queues>,
     strangers: Buckets<String>,
@@ -105,6 +106,7 @@ enum Outcome {
 impl Sender {
     pub fn new(system: Client, metrics: &Metrics) -> Arc<Self> {
         Arc::new(Self {
+            connection: Connection::new(system.clone(), metrics),
             system,
             metrics: metrics.clone(),
             queues: Mutex::default(),
@@ -220,8 +222,8 @@ impl Sender {
 
     async fn append(&self, account: &str, lines: Vec<u8>, is_synced: bool) -> Outcome {
         let path = format!("{}{}", crate::host_routes::account_path(account), if is_synced { "" } else { "?sync=false" });
-        let sent = tokio::time::timeout(TIMEOUT, self.system.send(Method::POST, &path, Some("application/x-ndjson"), lines.into())).await;
-        let status = sent.ok().and_then(Result::ok).map_or(0, |response| response.status().as_u16());
+        let sent = tokio::time::timeout(TIMEOUT, self.connection.post(&path, lines.into())).await;
+        let status = sent.ok().flatten().map_or(0, |status| status.as_u16());
         match status {
             200..300 => Outcome::Taken,
             400 | 403 | 404 => Outcome::Declined,
