@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::io;
 use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -54,7 +55,7 @@ pub struct Served {
 /// Every replica that runs here, by cluster. It is one of each, but for the moment in which a replica comes back to a host that its predecessor has
 /// not left. Clones share it.
 #[derive(Clone, Default)]
-pub struct Serving(Arc<RwLock<HashMap<ClusterId, Vec<Served>>>>);
+pub struct Serving(Arc<RwLock<HashMap<ClusterId, Vec<Served>>>>, Arc<AtomicBool>);
 
 impl Serving {
     pub fn insert(&self, cluster: ClusterId, served: Served) {
@@ -79,6 +80,11 @@ impl Serving {
         }
     }
 
+    /// While it is set, no cluster counts as ready, so that other hosts use the system API elsewhere.
+    pub(crate) fn set_avoided(&self, is_avoided: bool) {
+        self.1.store(is_avoided, Ordering::Relaxed);
+    }
+
     /// The newest one that is ready, or the newest.
     fn get(&self, cluster: &ClusterId) -> Option<Served> {
         self.0.read().get(cluster)?.iter().max_by_key(|served| (served.ready, served.replica)).cloned()
@@ -90,7 +96,7 @@ impl Serving {
     }
 
     pub fn ready_cluster(&self, cluster: &ClusterId) -> Option<Arc<ApiServer>> {
-        self.get(cluster).filter(|served| served.ready).map(|served| served.server)
+        self.get(cluster).filter(|served| served.ready && !self.1.load(Ordering::Relaxed)).map(|served| served.server)
     }
 }
 

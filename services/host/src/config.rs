@@ -13,6 +13,8 @@ use wheelhouse_fleet::host::Patience;
 use wheelhouse_pki::AltName;
 use wheelhouse_replication::PARK_AFTER;
 
+use crate::host::disk_health::Thresholds;
+
 /// Run replicas of hosted Kubernetes control planes.
 #[derive(Clone, Debug, Parser)]
 #[command(name = "wheelhouse-host", version, args_conflicts_with_subcommands = true)]
@@ -173,6 +175,14 @@ pub struct Run {
     /// Refuse writes other than deletes when less disk space than this is free. Defaults to 5 % of the disk, at least 1 GiB.
     #[arg(long, env = "WHEELHOUSE_DISK_RESERVE_MIB", value_name = "MIB")]
     pub disk_reserve_mib: Option<u64>,
+    /// Milliseconds from which a write to the disk counts as slow. New clients avoid a host whose disk is slow while most others are not.
+    #[arg(long, env = "WHEELHOUSE_DISK_SLOW_MILLIS", value_name = "MILLIS", value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(default_value_t = 500)]
+    pub disk_slow_millis: u64,
+    /// A host is not Ready once a write to its disk has hung for this many seconds, or writes have been slow for three times as long.
+    #[arg(long, env = "WHEELHOUSE_DISK_STALL_SECONDS", value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    #[arg(default_value_t = 10)]
+    pub disk_stall_seconds: u64,
     /// Directory of the tenant API's certificate. The host renews it there if `credentials api-certificate` issued it.
     #[arg(long, env = "WHEELHOUSE_API_CERTIFICATE_DIR", value_name = "DIR")]
     pub api_certificate_dir: Option<PathBuf>,
@@ -216,6 +226,10 @@ impl Run {
 
     pub fn patience(&self) -> Patience {
         Patience { heartbeat: Duration::from_secs(self.heartbeat_seconds), gone_after: Duration::from_secs(self.gone_seconds) }
+    }
+
+    pub(crate) fn disk_thresholds(&self) -> Thresholds {
+        Thresholds { slow: Duration::from_millis(self.disk_slow_millis), stall: Duration::from_secs(self.disk_stall_seconds) }
     }
 
     pub fn certificate_life(&self) -> Duration {

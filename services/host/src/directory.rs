@@ -19,6 +19,7 @@
 
 pub mod inventory;
 mod rotate;
+mod sync;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};
@@ -278,7 +279,7 @@ impl Directory {
             file.write_all(&zeros)?;
             file.sync_all()
         };
-        shredded().map_err(|source| DirectoryError::Write { path: path.clone(), source })
+        sync::blocking(shredded).map_err(|source| DirectoryError::Write { path: path.clone(), source })
     }
 
     pub(crate) fn read_json<T: DeserializeOwned>(&self, name: &str) -> Result<T, DirectoryError> {
@@ -315,7 +316,7 @@ impl Directory {
             // The parent of a bare file name is the empty path.
             File::open(path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new(".")))?.sync_all()
         };
-        written().map_err(|source| DirectoryError::Write { path: path.clone(), source })
+        sync::blocking(written).map_err(|source| DirectoryError::Write { path: path.clone(), source })
     }
 
     fn malformed(&self, name: &str, reason: impl std::fmt::Display) -> DirectoryError {

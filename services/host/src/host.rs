@@ -3,6 +3,7 @@
 mod audit;
 pub(crate) mod capacity;
 pub(crate) mod clock;
+pub(crate) mod disk_health;
 pub mod memory;
 mod missing;
 pub(crate) mod operator_key;
@@ -44,6 +45,7 @@ use wheelhouse_runtime::lanes::Lanes;
 use wheelhouse_runtime::{Metrics, Stop, Tasks};
 use wheelhouse_schema::Minor;
 
+use self::disk_health::DiskState;
 use self::memory::Memory;
 use self::restarts::Restarts;
 use crate::accounts::Accounts;
@@ -403,9 +405,10 @@ impl Host {
     pub fn replica_changed(&self) {
         let running = self.running();
         let has_right_clock = self.vitals.borrow().clock_ahead_minutes.is_none();
+        let has_usable_disk = self.vitals.borrow().disk == DiskState::Serving;
         let routes = running.values().filter(|r| r.serves).map(|r| {
             let state = r.state.borrow();
-            let ready = state.ready && has_right_clock;
+            let ready = state.ready && has_right_clock && has_usable_disk;
             ((r.id.cluster.clone(), r.id.replica), (ready, state.role == wheelhouse_kinds::fleet::control_plane_replica::Role::Leader))
         });
         let routes: BTreeMap<_, _> = routes.collect();

@@ -30,6 +30,7 @@ use wheelhouse_runtime::{Metrics, Stop, Tasks, delay, shutdown, tls};
 use self::consensus_runtime::ConsensusRuntime;
 use crate::config::Run;
 use crate::directory::{Directory, KeptHosts};
+use crate::host::disk_health::{self, DiskState};
 use crate::host::memory::{self, Memory};
 use crate::host::renewal::Renewal;
 use crate::host::{Host, HostParts, clock, transfers};
@@ -190,6 +191,7 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     tasks.spawn("audit-bucket", host.audit.check_bucket(metrics.clone(), tasks.stop_signal()));
     tasks.spawn("notices", host.audit.send_notices(tasks.stop_signal()));
     tasks.spawn("disk-space", Arc::clone(&host).watch_disk(tasks.stop_signal()));
+    tasks.spawn("disk-health", disk_health::watch(Arc::clone(&host), Arc::clone(&witness), flags.disk_thresholds(), tasks.stop_signal()));
     tasks.spawn("memory", memory::guard(Arc::clone(&host), tasks.stop_signal()));
     tasks.spawn("histories", memory::histories::pack(Arc::clone(&host), tasks.stop_signal()));
     tasks.spawn("huge-pages", memory::huge_pages::follow(Arc::clone(&host), tasks.stop_signal()));
@@ -219,11 +221,18 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
         _ = vitals.wait_for(|_| disk.has_failed()) => anyhow::bail!("disk write failed; exiting so that a restart can recover the database"),
     }
     drain(&host, flags.drain()).await;
-    heartbeat.stop(GRACE).await;
-    tasks.stop(GRACE).await;
-    host.stop_all().await;
-    groups.shutdown().await;
-    host.background.stop(GRACE).await;
+    let stopping = async {
+        heartbeat.stop(GRACE).await;
+        tasks.stop(GRACE).await;
+        host.stop_all().await;
+        groups.shutdown().await;
+        host.background.stop(GRACE).await;
+        disk.drain().await;
+    };
+    tokio::select! {
+        () = stopping => {}
+        () = disk_health::kill_if_hung(&disk, flags.disk_thresholds()) => {}
+    }
     disk.close();
     Ok(())
 }
@@ -272,6 +281,7 @@ fn serve_status(tasks: &Tasks, listener: TcpListener, host: &Arc<Host>, consensu
         }
         "/healthz" | "/livez" | "/readyz" if host.vitals.borrow().draining => Some(Page::unavailable("draining\n")),
         "/readyz" if host.vitals.borrow().clock_ahead_minutes.is_some() => Some(Page::unavailable("the clock differs from the other hosts'\n")),
+        "/readyz" if host.vitals.borrow().disk == DiskState::Stalled => Some(Page::unavailable("the disk is stalled\n")),
         "/readyz" if host.groups.is_cut_off() => Some(Page::unavailable("no replica reaches a quorum\n")),
         "/healthz" | "/livez" | "/readyz" => Some(Page::ok("ok\n")),
         _ => None,

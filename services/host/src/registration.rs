@@ -15,6 +15,8 @@ use wheelhouse_kinds::fleet::{GROUP, Host, VERSION, annotations};
 use wheelhouse_runtime::Stop;
 
 use crate::directory::HostFile;
+use crate::host::disk_health::DISK_STALLED;
+pub use crate::host::disk_health::DiskState;
 use crate::membership_checks::enrolment::{self, EnrolmentError};
 use crate::service_settings::ArchiveGap;
 
@@ -32,6 +34,7 @@ const MANAGER: &str = "wheelhouse-host";
 pub struct Vitals {
     pub draining: bool,
     pub disk_full: bool,
+    pub disk: DiskState,
     pub memory_pressure: bool,
     /// Other hosts answer this one, and none calls it.
     pub unreachable: bool,
@@ -108,6 +111,7 @@ impl Registration {
         let (ready, why, message) = match vitals {
             Vitals { draining: true, .. } => (false, reason::DRAINING, "the host is shutting down"),
             Vitals { disk_full: true, .. } => (false, reason::DISK_FULL, "free disk space is below the reserve"),
+            Vitals { disk: DiskState::Stalled, .. } => (false, DISK_STALLED, "writes to the disk hang or are slow; check the data directory's disk"),
             Vitals { unreachable: true, .. } => (false, reason::UNREACHABLE, "no other host reaches the peers address; check it and the firewall"),
             Vitals { clock_ahead_minutes: Some(_), .. } => (false, CLOCK_SKEW, "the clock differs from the other hosts'; synchronise it"),
             _ => (true, reason::HEARTBEAT, ""),

@@ -47,6 +47,7 @@ mod visits;
 
 use std::collections::BTreeMap;
 use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -96,6 +97,7 @@ pub struct HostAudit {
     off: watch::Sender<bool>,
     /// `None` without an archive.
     continuity: Option<stamp::Continuity>,
+    is_disk_slow: AtomicBool,
 }
 
 /// One replica's part.
@@ -135,7 +137,17 @@ impl HostAudit {
             claimed: Default::default(),
             off: Default::default(),
             continuity,
+            is_disk_slow: AtomicBool::new(false),
         })
+    }
+
+    /// While it is set, events for accounts' logs are refused with a 503 that sends their caller to another replica.
+    pub fn set_disk_slow(&self, is_slow: bool) {
+        self.is_disk_slow.store(is_slow, Ordering::Relaxed);
+    }
+
+    fn is_disk_slow(&self) -> bool {
+        self.is_disk_slow.load(Ordering::Relaxed)
     }
 
     /// Turns the logs off if the bucket has no conditional writes. Ends once it has answered.

@@ -105,7 +105,7 @@ async fn account(replica: &Replica, id: &str) -> Result<Owner, Box<Status>> {
     Owner::account(&state, id).ok_or_else(|| Status::not_found(&GroupResource::new(GROUP, TENANTS), id).into())
 }
 
-async fn append(audit: &ReplicaAudit, owner: &Owner, request: &HostRequest) -> Answer {
+pub(super) async fn append(audit: &ReplicaAudit, owner: &Owner, request: &HostRequest) -> Answer {
     let waits = match request.query.as_str() {
         "" | "sync=true" => true,
         "sync=false" => false,
@@ -115,6 +115,12 @@ async fn append(audit: &ReplicaAudit, owner: &Owner, request: &HostRequest) -> A
     let mut response = Response::new(Bytes::new());
     *response.status_mut() = StatusCode::NO_CONTENT;
     let Some(spools) = audit.spools.as_ref().filter(|_| !audit.host.is_off()) else { return Ok(response) };
+    // Before anything is appended, so that the caller's next attempt is not a second copy.
+    if audit.host.is_disk_slow() {
+        let mut status = Status::service_unavailable("this replica's disk is slow; use another replica");
+        status.details.get_or_insert_default().retry_after_seconds = 1;
+        return Err(status.into());
+    }
     let spool = spools.of(owner).await.map_err(insufficient_storage)?;
     spool.ready().await;
     if !waits {

@@ -100,7 +100,7 @@ impl Directory {
             fs::rename(&source, &target)?;
             File::open(self.path(to))?.sync_all()
         };
-        relocate().map_err(|source| DirectoryError::Write { path: target.clone(), source })
+        super::sync::blocking(relocate).map_err(|source| DirectoryError::Write { path: target.clone(), source })
     }
 }
 

@@ -66,6 +66,8 @@ pub(crate) fn replica_faults(metrics: &Metrics) -> Counter {
 /// Fills `metrics`, which must be new for each scrape so that clusters that have left disappear.
 pub(crate) fn report(host: &Host, metrics: &Metrics) {
     let disk = host.groups.disk();
+    let help = "Age of the write to the database that is in progress, or 0.";
+    metrics.gauge("wheelhouse_host_disk_sync_outstanding_seconds", help, &[]).set(disk.latency().outstanding.as_secs_f64());
     if let Some(space) = disk.space() {
         metrics.gauge("wheelhouse_host_disk_size_bytes", "Size of the database's file system.", &[]).set(space.total as f64);
         metrics.gauge("wheelhouse_host_disk_free_bytes", "Free space on the database's file system.", &[]).set(space.free as f64);

@@ -9,6 +9,7 @@ mod kubeconfigs;
 mod proxy;
 mod repair;
 mod roster;
+mod slow_disk;
 mod upkeep;
 #[path = "../../../../backup/src/tests/world.rs"]
 mod world;

@@ -2,14 +2,14 @@
 //!
 //! ```text
 //! every second, to every host:   { database, run, opened, synced } ─▶ ledger (witnessed.json)
-//!                                ◀─ { outdated, time }
+//!                                ◀─ { outdated, time, slow_disk }
 //! ```
 //!
 //! An earlier copy has forgotten votes and acknowledged entries, and nothing on it shows that. A host therefore asks all hosts before it starts
 //! a replica, and sends no Raft frame to a host that has not answered. It does not wait for hosts that are down: a majority must be able to start
 //! alone. So a copy is recognised if a running host heard from the disk after the copy was made.
 //!
-//! The calls also prove that the other hosts can reach this one at its advertised address, and compare the clocks.
+//! The calls also prove that the other hosts can reach this one at its advertised address, and compare the clocks and the disks' health.
 
 mod ledger;
 mod skew;
@@ -17,6 +17,7 @@ mod skew;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -32,6 +33,7 @@ use wheelhouse_runtime::Stop;
 
 use self::ledger::{Ledger, Report};
 use crate::directory::{Directory, HostFile};
+use crate::host::disk_health::Peers;
 use crate::join::{read_message, write_message};
 use crate::node_peers::PeerDialer;
 use crate::registration::Vitals;
@@ -62,6 +64,9 @@ struct Response {
     outdated: bool,
     /// Absent up to release 0.3.0.
     time: Option<Timestamp>,
+    /// Absent up to release 0.4.0.
+    #[serde(default)]
+    slow_disk: bool,
 }
 
 /// Both roles of a host: it reports its own disk, and remembers the others'.
@@ -83,6 +88,9 @@ pub struct Witness {
     ahead_of: Mutex<BTreeMap<HostName, f64>>,
     /// Hosts whose certificate was refused at the last handshake.
     unverified: Mutex<BTreeSet<HostName>>,
+    is_disk_slow: AtomicBool,
+    /// Whether the disk of each host that answers is slow.
+    slow_disks: Mutex<BTreeMap<HostName, bool>>,
 }
 
 /// Open connections to the other hosts, by name and address. A connection to a former address proves nothing about the present one.
@@ -108,6 +116,8 @@ impl Witness {
             new_caller: Notify::new(),
             ahead_of: Mutex::default(),
             unverified: Mutex::default(),
+            is_disk_slow: AtomicBool::new(false),
+            slow_disks: Mutex::default(),
         })
     }
 
@@ -121,7 +131,8 @@ impl Witness {
             *self.uncalled.lock() = Some(0);
             let report: Report = serde_json::from_slice(&message)?;
             let outdated = self.ledger.lock().record(&report).is_err();
-            write_message(&mut stream, &serde_json::to_vec(&Response { outdated, time: Some(SystemClock.now()) })?).await?;
+            let response = Response { outdated, time: Some(SystemClock.now()), slow_disk: self.is_disk_slow.load(Ordering::Relaxed) };
+            write_message(&mut stream, &serde_json::to_vec(&response)?).await?;
         }
     }
 
@@ -140,6 +151,17 @@ impl Witness {
     /// The seconds by which this host's clock is ahead of the median of the hosts that answer.
     pub(crate) fn clock_skew(&self) -> f64 {
         skew::ahead_of_median(self.ahead_of.lock().values().copied())
+    }
+
+    /// Sets what other hosts are told about this host's disk.
+    pub(crate) fn set_disk_slow(&self, is_slow: bool) {
+        self.is_disk_slow.store(is_slow, Ordering::Relaxed);
+    }
+
+    pub(crate) fn other_disks(&self) -> Peers {
+        let disks = self.slow_disks.lock();
+        let slow = disks.values().filter(|is_slow| **is_slow).count();
+        Peers { healthy: disks.len() - slow, slow }
     }
 
     /// A host that has seen a later state of this disk.
@@ -164,6 +186,7 @@ impl Witness {
         });
         links.0 = futures::future::join_all(calls).await.into_iter().flatten().collect();
         self.ahead_of.lock().retain(|host, _| links.0.keys().any(|(linked, _)| linked == host));
+        self.slow_disks.lock().retain(|host, _| links.0.keys().any(|(linked, _)| linked == host));
 
         let is_answered = !links.0.is_empty();
         let mut uncalled = self.uncalled.lock();
@@ -175,6 +198,7 @@ impl Witness {
     /// Runs rounds and saves the ledger until stopped.
     pub async fn run(self: Arc<Self>, mut links: Links, vitals: watch::Sender<Vitals>, mut stop: Stop) {
         let mut saved = Ledger::default();
+        let is_save_due = Notify::new();
         let rounds = async {
             loop {
                 for _ in 0..ROUNDS_PER_SAVE {
@@ -182,10 +206,17 @@ impl Witness {
                     let _ = tokio::time::timeout(INTERVAL, self.new_caller.notified()).await;
                     self.round(&mut links, &vitals).await;
                 }
+                is_save_due.notify_one();
+            }
+        };
+        // Beside the rounds, which must continue while the disk hangs.
+        let saves = async {
+            loop {
+                is_save_due.notified().await;
                 self.save(&mut saved).await;
             }
         };
-        let _: Option<()> = stop.or(rounds).await;
+        let _: Option<((), ())> = stop.or(futures::future::join(rounds, saves)).await;
         self.save(&mut saved).await;
     }
 
@@ -217,6 +248,7 @@ impl Witness {
             if let Some(theirs) = response.time {
                 self.ahead_of.lock().insert(host.clone(), skew::ahead_of(theirs, sent, SystemClock.now()));
             }
+            self.slow_disks.lock().insert(host.clone(), response.slow_disk);
             if response.outdated {
                 self.objector.send_replace(Some(host.clone()));
             }
