@@ -3,24 +3,21 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use futures::{StreamExt, TryStreamExt, stream};
-use wheelhouse_base::{ClusterId, Point, Timestamp};
+use wheelhouse_base::{ClusterId, Timestamp};
 use wheelhouse_mvcc::Snapshot;
 use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::boxed::BoxFuture;
 use wheelhouse_runtime::cpu::{CpuPool, CpuShare};
 
+use crate::base_upload::BaseUpload;
 use crate::bucket::cluster_folder;
-use crate::codec::{self, Digest, Index};
+use crate::codec::Digest;
 use crate::envelope::Envelope;
-use crate::names::{Base, Name, RunId};
+use crate::names::{Name, RunId};
 use crate::{ArchiveError, Bucket, Catalog};
 
 /// Small enough that reading one namespace skips most of a base, large enough that a gigabyte takes few requests.
 const PART_BYTES: usize = 4 << 20;
-
-/// Parts that are uploaded at once.
-const PARTS_AT_ONCE: usize = 3;
 
 /// Labels the archive's work in the metrics of CPU slots.
 const CPU_REASON: &str = "archive";
@@ -58,23 +55,7 @@ impl Archive {
 
     /// Stores a state as a run of its own.
     pub fn save<'a>(&'a self, state: &'a Snapshot, time: Timestamp) -> BoxFuture<'a, Result<(), ArchiveError>> {
-        Box::pin(async move { self.write_base(RunId { founded: 0, random: rand::random() }, state, time).await })
-    }
-
-    pub(crate) async fn write_base(&self, run: RunId, state: &Snapshot, time: Timestamp) -> Result<(), ArchiveError> {
-        let base = Base { run, at: Point { revision: state.revision(), time } };
-        let first_keys = self.compute(|| part_starts(state)).await;
-        let uploads = stream::iter(0..first_keys.len()).map(|number| {
-            let records = state.range(&first_keys[number], first_keys.get(number + 1).map(|key| &key[..])).cloned().collect::<Vec<_>>();
-            async move {
-                let mut body = Vec::new();
-                self.compute(|| records.iter().for_each(|record| codec::push_record(&mut body, record))).await;
-                self.put(Name::Part(base, number), &body).await
-            }
-        });
-        uploads.buffer_unordered(PARTS_AT_ONCE).try_collect::<()>().await?;
-        let index = Index { digest: self.digest(state).await, first_keys };
-        self.put(Name::Index(base), &codec::encode_index(&index)).await
+        Box::pin(async move { BaseUpload::new(RunId { founded: 0, random: rand::random() }, state.clone(), time).send(self).await })
     }
 
     /// Hashes part by part, so that a large state does not hold a CPU slot for seconds.
@@ -94,7 +75,16 @@ impl Archive {
         let path = self.path(name);
         let object = self.compute(|| self.envelope.seal(&path, body)).await;
         let bytes = object.len() as u64;
-        self.bucket.objects.put(&path, object).await?;
+        let turn = if matches!(name, Name::Part(..)) { self.bucket.uplink.send(object.len()).await } else { None };
+        let stored = self.bucket.objects.put(&path, object).await;
+        drop(turn);
+        if let Err(error) = stored {
+            // A write-once bucket refuses the retry of an upload whose response was lost.
+            let is_there = error.is_refusal() && self.get(name, |stored| (stored == body).then_some(())).await.is_ok();
+            if !is_there {
+                return Err(error);
+            }
+        }
         self.metrics.counter("wheelhouse_archive_uploads_total", "Objects written to the cluster's archive.", &[]).increment();
         self.metrics.counter("wheelhouse_archive_uploaded_bytes_total", "Bytes written to the cluster's archive.", &[]).add(bytes);
         Ok(())
@@ -136,7 +126,7 @@ impl Archive {
 }
 
 /// The first key of each part.
-fn part_starts(state: &Snapshot) -> Vec<Bytes> {
+pub(crate) fn part_starts(state: &Snapshot) -> Vec<Bytes> {
     let (mut starts, mut filled) = (Vec::new(), PART_BYTES);
     for record in state.range(b"", None) {
         if filled >= PART_BYTES {

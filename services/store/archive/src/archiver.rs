@@ -27,6 +27,7 @@ use wheelhouse_store::{ReadError, Store};
 use zeroize::Zeroizing;
 
 use self::hold::Hold;
+use crate::base_upload::BaseUpload;
 use crate::codec::{self, Digest};
 use crate::names::{Name, RunId, Segment};
 use crate::pending::{CUT_AFTER, Pending, SEGMENT_BYTES};
@@ -80,8 +81,8 @@ pub struct Archiver {
     timed: Archive,
     /// Held during an upload of segments.
     log: tokio::sync::Mutex<Log>,
-    /// Held during an upload of a base.
-    basing: tokio::sync::Mutex<()>,
+    /// Held during an upload of a base. Between attempts it has the unfinished upload, with the run as it was at its start.
+    basing: tokio::sync::Mutex<Option<(RunProgress, BaseUpload)>>,
     progress: Mutex<Progress>,
     uploaded: Notify,
     is_superseded: watch::Sender<bool>,
@@ -132,7 +133,7 @@ struct RunProgress {
 }
 
 /// Whether a run has a base from which its end can be reached.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq)]
 enum BaseState {
     WrittenAt(Timestamp),
     MissingSince(Timestamp),
@@ -177,6 +178,8 @@ impl Archiver {
                 () = self.write_segments() => {}
                 () = self.write_bases() => {}
                 () = self.keep_up() => {}
+                // The upkeep does not poll during a repair, which can take long.
+                () = self.parts.archive.bucket.poll_canary() => {}
             }
         })
     }
@@ -187,6 +190,11 @@ impl Archiver {
             self.flush_log().await?;
             if self.has_backup() { Ok(()) } else { self.write_base_if_due().await }
         })
+    }
+
+    /// Like [`Self::flush`], but `None` if the bucket does not answer within `limit`. A slow upload may take longer than that.
+    pub fn flush_unless_stalled(&self, limit: Duration) -> BoxFuture<'_, Option<Result<(), ArchiveError>>> {
+        Box::pin(self.parts.archive.bucket.while_answering(limit, self.flush()))
     }
 
     /// Returns when a later group of the cluster has written to the archive. Nothing is uploaded from then on.
@@ -217,12 +225,13 @@ impl Archiver {
         let progress = self.progress.lock();
         let is_writing_base = progress.run.is_some_and(|run| run.base.missing_since().is_some());
         let cause = match progress.failures {
+            0 if self.parts.archive.bucket.is_silent() => "the backup bucket does not answer",
             0 if is_writing_base || now.since(progress.last_upload) < BEHIND_AFTER => "uploads are slow",
             0 => "the backup bucket does not answer",
             _ => &progress.last_error,
         };
         if progress.is_lost {
-            let cause = if progress.failures > 0 { cause } else { "uploading it again" };
+            let cause = if progress.failures > 0 || self.parts.archive.bucket.is_silent() { cause } else { "uploading it again" };
             return Some(format!("the latest backup is missing from the bucket: {cause}"));
         }
         let is_behind = progress.failures >= REPORTED_FAILURES || now.since(since) >= BEHIND_AFTER;
@@ -399,18 +408,25 @@ impl Archiver {
     }
 
     async fn write_base_if_due(&self) -> Result<(), ArchiveError> {
-        let _basing = self.basing.lock().await;
+        let mut basing = self.basing.lock().await;
         let ArchiverParts { archive, store, timeline, .. } = &self.parts;
         let Some(run) = self.progress.lock().run else { return Ok(()) };
+        // A base from before a loss was found may not reach the run's end.
+        basing.take_if(|(then, upload)| then.id != run.id || then.base != run.base || !upload.is_worth_resuming());
         let state = store.snapshot().without_history();
         let is_long = run.log_bytes >= MIN_LOG_BYTES.max(state.memory().live / 2);
         if let BaseState::WrittenAt(based) = run.base
+            && basing.is_none()
             && !is_long
             && (run.log_bytes == 0 || timeline.now() < based.plus(BASE_INTERVAL))
         {
             return Ok(());
         }
-        archive.write_base(run.id, &state, timeline.time_of(state.revision())).await?;
+        let time = timeline.time_of(state.revision());
+        let (then, upload) = basing.get_or_insert_with(move || (run, BaseUpload::new(run.id, state, time)));
+        let run = *then;
+        upload.send(archive).await?;
+        *basing = None;
         let mut progress = self.progress.lock();
         if let Some(current) = progress.run.as_mut().filter(|current| current.id == run.id) {
             *current = RunProgress { base: BaseState::WrittenAt(timeline.now()), log_bytes: current.log_bytes.saturating_sub(run.log_bytes), ..run };

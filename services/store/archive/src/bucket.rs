@@ -8,18 +8,22 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream};
 use parking_lot::Mutex;
+use tokio::time::{Instant, sleep, timeout_at};
 use wheelhouse_base::{ClusterId, Revision, Timestamp};
 
 use crate::canary::Canary;
 use crate::clock_jump::ClockJump;
+use crate::counted::{Counted, Requests};
 use crate::objects::{Objects, OpenError, Remote};
-use crate::{ArchiveError, Catalog};
+use crate::{ArchiveError, Catalog, Uplink};
 
 /// The 1 is the format of the layout.
 pub(crate) const ROOT: &str = "wheelhouse/1";
 
 /// Holds a folder for each audit log. A cluster's is named by its ID.
 pub const AUDIT_FOLDER: &str = "wheelhouse/1/audit";
+
+const CONDITIONAL: &str = "wheelhouse/1/conditional";
 
 const SEQUENCE_FLOOR: &str = "wheelhouse/1/sequence-floor";
 
@@ -38,6 +42,8 @@ pub(crate) const AT_ONCE: usize = 8;
 pub struct Bucket {
     pub(crate) objects: Arc<dyn Objects>,
     pub(crate) canary: Arc<Canary>,
+    pub(crate) uplink: Uplink,
+    pub(crate) requests: Arc<Requests>,
     /// The store has refused to create an object twice.
     is_conditional: Arc<AtomicBool>,
     /// The last time that the bucket's clock confirmed.
@@ -48,7 +54,22 @@ pub struct Bucket {
 
 impl Bucket {
     pub fn new(objects: Arc<dyn Objects>) -> Self {
-        Self { objects, canary: Arc::default(), is_conditional: Arc::default(), confirmed: Arc::default(), clock_jump: None }
+        let requests = Arc::default();
+        Self {
+            objects: Arc::new(Counted { objects, requests: Arc::clone(&requests) }),
+            canary: Arc::default(),
+            uplink: Uplink::default(),
+            requests,
+            is_conditional: Arc::default(),
+            confirmed: Arc::default(),
+            clock_jump: None,
+        }
+    }
+
+    /// Takes turns with other buckets in uploading whole states.
+    #[must_use]
+    pub fn sharing(self, uplink: Uplink) -> Self {
+        Self { uplink, ..self }
     }
 
     pub fn objects(&self) -> &Arc<dyn Objects> {
@@ -68,25 +89,48 @@ impl Bucket {
         if self.is_conditional.load(Ordering::Relaxed) {
             return Ok(true);
         }
-        let probe = format!("{ROOT}/conditional");
         for _ in 0..2 {
-            match self.objects.create(&probe, "\n".into()).await {
+            match self.objects.create(CONDITIONAL, "\n".into()).await {
                 Ok(true) => {}
                 Ok(false) => {
                     self.is_conditional.store(true, Ordering::Relaxed);
                     return Ok(true);
                 }
                 // A folder that permits no write at all fails like one without hard links.
-                Err(ArchiveError::Unconditional) => return self.objects.put(&probe, "\n".into()).await.map(|()| false),
+                Err(ArchiveError::Unconditional) => return self.objects.put(CONDITIONAL, "\n".into()).await.map(|()| false),
                 Err(error) => return Err(error),
             }
         }
         Ok(false)
     }
 
+    /// Waits for `transfer` however long it takes, but gives up if the bucket does not answer within `limit`.
+    pub(crate) async fn while_answering<T>(&self, limit: Duration, transfer: impl Future<Output = T>) -> Option<T> {
+        let silence = async {
+            loop {
+                let deadline = Instant::now() + limit;
+                sleep(limit / 4).await;
+                // A write, because a folder on a hung disk still serves reads from its cache. A refusal is an answer too.
+                if timeout_at(deadline, self.objects.create(CONDITIONAL, "\n".into())).await.is_err() {
+                    break;
+                }
+            }
+        };
+        tokio::select! {
+            biased;
+            done = transfer => Some(done),
+            () = silence => None,
+        }
+    }
+
     /// Opens `s3://…`, `gs://…`, `az://…` or a folder, without a request. Must be called inside a tokio runtime, which then runs all requests.
     pub fn open(location: &str) -> Result<Self, OpenError> {
         Ok(Self::at(location, Remote::open(location)?))
+    }
+
+    /// Like [`Self::open`], with `variables` in place of the environment's `AWS_` variables, and on top of its `AZURE_` ones.
+    pub fn open_with(location: &str, variables: Vec<(String, String)>) -> Result<Self, OpenError> {
+        Ok(Self::at(location, Remote::open_with(location, variables)?))
     }
 
     /// Like [`Self::open`], but neither touches nor creates a folder. Requests fail until it exists.
@@ -142,6 +186,11 @@ impl Bucket {
     pub async fn clusters(&self) -> Result<BTreeSet<ClusterId>, ArchiveError> {
         let keys = self.objects.list(&format!("{ROOT}/keys")).await?;
         Ok(keys.iter().filter_map(|object| object.name.rsplit('/').nth(1)?.parse().ok()).collect())
+    }
+
+    /// Whether [`Self::clusters`] has `cluster`, without listing the others.
+    pub async fn has_keys(&self, cluster: &ClusterId) -> Result<bool, ArchiveError> {
+        Ok(!self.objects.list(&keys_folder(cluster)).await?.is_empty())
     }
 
     /// Deletes everything of a cluster. The keys go first, so that an interrupted purge leaves nothing that a recovery would adopt.

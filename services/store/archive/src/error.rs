@@ -1,6 +1,7 @@
 //! Why the archive cannot be written or read. Tenants see these messages, so details of the operator's bucket are only in the sources.
 
 use std::error::Error;
+use std::io::ErrorKind;
 
 use object_store::client::{HttpError, HttpErrorKind};
 use wheelhouse_base::phrases::RESTORABLE_PERIODS;
@@ -48,6 +49,14 @@ impl ArchiveError {
         matches!(self, Self::Damaged { reason: Self::ALTERED | Self::TRUNCATED | Self::MALFORMED, .. })
     }
 
+    /// Whether the store has answered that it does not allow or support the request, so that a retry would fail too.
+    pub(crate) fn is_refusal(&self) -> bool {
+        chain(self).any(|cause| match cause.downcast_ref::<std::io::Error>() {
+            Some(io) => matches!(io.kind(), ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem),
+            None => is_refusing_response(&cause.to_string()),
+        })
+    }
+
     /// The message with its sources, for the operator.
     pub fn detailed(&self) -> String {
         // The library's errors repeat some of their sources, and omit others.
@@ -66,9 +75,21 @@ fn public_cause(error: &(dyn Error + Send + Sync + 'static)) -> String {
         Some(HttpErrorKind::Connect) => Some("cannot connect".to_owned()),
         Some(HttpErrorKind::Timeout) => Some("timed out".to_owned()),
         _ if error.is::<NoSuchBucket>() => Some(error.to_string()),
+        _ if is_wrong_region(&error.to_string()) => Some("the bucket is in another region than the configured one".to_owned()),
         _ => error_code(&error.to_string()).map(str::to_owned),
     };
     chain(error).find_map(cause).map(|cause| format!(": {cause}")).unwrap_or_default()
+}
+
+/// Amazon S3 redirects without a Location, and the library then drops the body.
+fn is_wrong_region(message: &str) -> bool {
+    message.contains("redirect without LOCATION") || (error_code(message) == Some("AuthorizationHeaderMalformed") && message.contains("region"))
+}
+
+/// The library keeps a response's status only as a part of its message. S3 also answers 400 to an upload that was too slow, and to an old token.
+fn is_refusing_response(message: &str) -> bool {
+    let status = message.split_once("code: ").and_then(|(_, rest)| rest.get(..3));
+    matches!(status, Some("400" | "403" | "405" | "409" | "501")) && !matches!(error_code(message), Some("RequestTimeout" | "ExpiredToken"))
 }
 
 /// The library keeps the body of S3's response only as a part of its message.
@@ -94,6 +115,13 @@ mod tests {
     #[derive(Debug, thiserror::Error)]
     #[error("error sending request")]
     struct Outer(#[source] std::io::Error);
+
+    #[test]
+    fn only_a_lasting_answer_is_a_refusal() {
+        let is_refusal = |message: &str| ArchiveError::Bucket(message.into()).is_refusal();
+        assert!(is_refusal("status code: 403 Forbidden") && is_refusal("Bulk delete request failed for key a: immutable (code: 409)"));
+        assert!(!is_refusal("status code: 503 Slow Down") && !is_refusal("status code: 400 Bad Request: <Code>RequestTimeout</Code>"));
+    }
 
     #[test]
     fn operator_sees_every_source_and_tenant_only_the_cause() {

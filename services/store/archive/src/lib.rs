@@ -6,6 +6,7 @@
 //! wheelhouse/1/service                                   which service writes here
 //!              watch/canary                              tells hosts that the bucket was emptied
 //!              conditional                               created twice, to test conditional writes
+//!              probe-<random>/object                     exists while a host tests the bucket
 //!              audit/<log>/…                             see `services/audit/log`
 //!              keys/<cluster>/<time>-<fingerprints>      the cluster's keys, for the recovery key alone
 //!              cluster/<cluster>/<run>/base/<point>      the index of a whole state; written after its parts
@@ -28,26 +29,31 @@
 
 mod archive;
 mod archiver;
+mod base_upload;
 mod bucket;
 mod canary;
 mod catalog;
 mod changes;
 mod clock_jump;
 mod codec;
+mod counted;
 mod envelope;
 mod error;
 mod escrow;
 mod names;
 mod objects;
 mod pending;
+mod probe;
 mod recall;
 mod recovery_key;
 mod retention;
 mod s3;
 mod shared_folder;
+mod stall;
 mod tenant_bucket;
 mod tidy;
 mod timeline;
+mod uplink;
 
 pub use archive::Archive;
 pub use archiver::{Archiver, ArchiverParts, Escrow};
@@ -61,8 +67,10 @@ pub use escrow::{KeyFiles, Opened};
 pub use names::numbers;
 pub use objects::{Listed, Objects, OpenError};
 pub use pending::{CUT_AFTER, Urgency};
+pub use probe::Feature;
 pub use recall::{Recalled, Selection};
 pub use recovery_key::{InvalidKey, RecoveryKey, RecoveryPublicKey};
 pub use retention::Retention;
 pub use tenant_bucket::{TenantBucket, TenantBucketError};
 pub use timeline::{Committed, Timeline};
+pub use uplink::Uplink;

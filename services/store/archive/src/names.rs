@@ -48,6 +48,11 @@ pub fn numbers(text: &str) -> Option<Vec<u64>> {
     text.split('-').map(|number| number.parse().ok()).collect()
 }
 
+/// Whether a path in the bucket is that of a [`Name::Part`].
+pub(crate) fn is_part(path: &str) -> bool {
+    path.rsplit('/').nth(2) == Some("part")
+}
+
 impl Name {
     /// `None` for an object that this build does not know, which is then left alone.
     pub(crate) fn parse(text: &str) -> Option<Self> {

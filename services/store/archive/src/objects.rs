@@ -11,18 +11,24 @@ use object_store::azure::MicrosoftAzureBuilder;
 use object_store::gcp::GoogleCloudStorageBuilder;
 use object_store::path::Path;
 use object_store::prefix::PrefixStore;
-use object_store::{ObjectStore, ObjectStoreExt, PutMode, RetryConfig};
+use object_store::{GetOptions, ObjectStore, ObjectStoreExt, PutMode, RetryConfig};
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use url::Url;
 use wheelhouse_base::Timestamp;
 
 use crate::error::{NoSuchBucket, chain, error_code};
+use crate::names::is_part;
 use crate::shared_folder::{self, SharedFolder};
+use crate::stall::StallConnector;
+use crate::uplink::SMALL_BYTES;
 use crate::{ArchiveError, s3};
 
-/// Requests to one bucket at once.
+/// Small requests to one bucket at once.
 const MAX_REQUESTS: usize = 32;
+
+/// Large transfers at once, in each direction. They have queues of their own, so that small requests never wait for them.
+const MAX_TRANSFERS: usize = 16;
 
 /// A tenant can put anything into its own bucket. Our objects have at most about 6 MiB.
 pub(crate) const MAX_OBJECT_BYTES: usize = 64 << 20;
@@ -47,6 +53,11 @@ pub trait Objects: Send + Sync + 'static {
 
     /// Succeeds if the object does not exist.
     async fn delete(&self, name: &str) -> Result<(), ArchiveError>;
+
+    /// Deletes an object that exists, and returns whether the store keeps it as an old version.
+    async fn delete_leaves_version(&self, name: &str) -> Result<bool, ArchiveError> {
+        self.delete(name).await.map(|()| false)
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -76,6 +87,8 @@ pub(crate) struct Remote {
     store: Store,
     runtime: Handle,
     requests: Arc<Semaphore>,
+    uploads: Arc<Semaphore>,
+    downloads: Arc<Semaphore>,
     max_listed: usize,
 }
 
@@ -88,7 +101,11 @@ pub(crate) enum Store {
 impl Remote {
     /// Credentials come from the environment, as each cloud's own tools read them.
     pub(crate) fn open(location: &str) -> Result<Self, OpenError> {
-        let store = folder_of(location).map_or_else(|| at_url(location), |folder| in_folder(&folder))?;
+        Self::open_with(location, variables().collect())
+    }
+
+    pub(crate) fn open_with(location: &str, variables: Vec<(String, String)>) -> Result<Self, OpenError> {
+        let store = folder_of(location).map_or_else(|| at_url(location, variables), |folder| in_folder(&folder))?;
         Ok(Self::new(Store::Open(store), Handle::current(), usize::MAX))
     }
 
@@ -98,15 +115,25 @@ impl Remote {
     }
 
     pub(crate) fn new(store: Store, runtime: Handle, max_listed: usize) -> Self {
-        Self { store, runtime, requests: Arc::new(Semaphore::new(MAX_REQUESTS)), max_listed }
+        let [requests, uploads, downloads] = [MAX_REQUESTS, MAX_TRANSFERS, MAX_TRANSFERS].map(|permits| Arc::new(Semaphore::new(permits)));
+        Self { store, runtime, requests, uploads, downloads, max_listed }
     }
 
-    async fn request<T, F>(&self, name: &str, send: impl FnOnce(Arc<dyn ObjectStore>, Path) -> F + Send + 'static) -> Result<Option<T>, ArchiveError>
+    fn queue_for(&self, body: &Bytes) -> &Arc<Semaphore> {
+        if body.len() > SMALL_BYTES { &self.uploads } else { &self.requests }
+    }
+
+    async fn request<T, F>(
+        &self,
+        queue: &Arc<Semaphore>,
+        name: &str,
+        send: impl FnOnce(Arc<dyn ObjectStore>, Path) -> F + Send + 'static,
+    ) -> Result<Option<T>, ArchiveError>
     where
         T: Send + 'static,
         F: Future<Output = object_store::Result<T>> + Send + 'static,
     {
-        let permit = Arc::clone(&self.requests).acquire_owned().await.expect("the semaphore is never closed");
+        let permit = Arc::clone(queue).acquire_owned().await.expect("the semaphore is never closed");
         let store = self.store.clone();
         let path = Path::from(name);
         let task = self.runtime.spawn(async move {
@@ -128,11 +155,12 @@ impl Remote {
 #[async_trait]
 impl Objects for Remote {
     async fn put(&self, name: &str, body: Bytes) -> Result<(), ArchiveError> {
-        let put = self.request(name, |store, path| async move { store.put(&path, body.into()).await }).await?;
+        let put = self.request(self.queue_for(&body), name, |store, path| async move { store.put(&path, body.into()).await }).await?;
         put.map(drop).ok_or_else(no_such_bucket)
     }
 
     async fn create(&self, name: &str, body: Bytes) -> Result<bool, ArchiveError> {
+        let queue = self.queue_for(&body);
         let create = |store: Arc<dyn ObjectStore>, path: Path| async move {
             match store.put_opts(&path, body.into(), PutMode::Create.into()).await {
                 Ok(_) => Ok(Some(true)),
@@ -141,7 +169,7 @@ impl Objects for Remote {
                 Err(error) => Err(error),
             }
         };
-        self.request(name, create).await?.ok_or_else(no_such_bucket)?.ok_or(ArchiveError::Unconditional)
+        self.request(queue, name, create).await?.ok_or_else(no_such_bucket)?.ok_or(ArchiveError::Unconditional)
     }
 
     async fn get(&self, name: &str) -> Result<Option<Bytes>, ArchiveError> {
@@ -149,7 +177,8 @@ impl Objects for Remote {
             let object = store.get(&path).await?;
             if object.meta.size > MAX_OBJECT_BYTES as u64 { Ok(None) } else { object.bytes().await.map(Some) }
         };
-        self.request(name, get).await?.map(|body| body.ok_or_else(|| ArchiveError::damaged(name, "is too large"))).transpose()
+        let queue = if is_part(name) { &self.downloads } else { &self.requests };
+        self.request(queue, name, get).await?.map(|body| body.ok_or_else(|| ArchiveError::damaged(name, "is too large"))).transpose()
     }
 
     async fn list(&self, folder: &str) -> Result<Vec<Listed>, ArchiveError> {
@@ -160,12 +189,25 @@ impl Objects for Remote {
         };
         let limit = self.max_listed;
         let list = move |store: Arc<dyn ObjectStore>, path| async move { store.list(Some(&path)).map_ok(listed).take(limit).try_collect().await };
-        let list: Vec<Listed> = self.request(folder, list).await?.ok_or_else(no_such_bucket)?;
+        let list: Vec<Listed> = self.request(&self.requests, folder, list).await?.ok_or_else(no_such_bucket)?;
         if list.len() < limit { Ok(list) } else { Err(ArchiveError::damaged(folder, "has too many objects")) }
     }
 
     async fn delete(&self, name: &str) -> Result<(), ArchiveError> {
-        self.request(name, |store, path| async move { store.delete(&path).await }).await.map(drop)
+        self.request(&self.requests, name, |store, path| async move { store.delete(&path).await }).await.map(drop)
+    }
+
+    async fn delete_leaves_version(&self, name: &str) -> Result<bool, ArchiveError> {
+        let delete = |store: Arc<dyn ObjectStore>, path: Path| async move {
+            let version = store.get(&path).await?.meta.version.filter(|version| !matches!(version.as_str(), "" | "null"));
+            store.delete(&path).await?;
+            // Cloud Storage numbers its objects even without versioning. Elsewhere, reading a version would need another permission.
+            if version.as_ref().is_some_and(|version| version.parse::<u64>().is_ok()) {
+                return store.get_opts(&path, GetOptions { version, ..GetOptions::default() }).await.map(|_| true);
+            }
+            Ok(version.is_some())
+        };
+        Ok(self.request(&self.requests, name, delete).await? == Some(true))
     }
 }
 
@@ -188,17 +230,23 @@ fn folder_of(location: &str) -> Option<PathBuf> {
     if has_scheme { Url::parse(location).ok().filter(|url| url.scheme() == "file")?.to_file_path().ok() } else { Some(location.into()) }
 }
 
-fn at_url(location: &str) -> Result<Arc<dyn ObjectStore>, OpenError> {
+fn at_url(location: &str, variables: Vec<(String, String)>) -> Result<Arc<dyn ObjectStore>, OpenError> {
     let invalid = || OpenError::Location(location.to_owned());
     let url = Url::parse(location).map_err(|_| invalid())?;
     let store: Arc<dyn ObjectStore> = match url.scheme() {
         _ if !url.has_host() => return Err(invalid()),
-        "s3" => Arc::new(s3::from_variables(variables())?.with_url(location).with_retry(retries()).build()?),
-        "gs" => Arc::new(GoogleCloudStorageBuilder::from_env().with_url(location).with_retry(retries()).build()?),
-        "az" => Arc::new(MicrosoftAzureBuilder::from_env().with_url(location).with_retry(retries()).build()?),
+        "s3" => Arc::new(s3::from_variables(variables.into_iter())?.with_url(location).with_retry(retries()).build()?),
+        "gs" => Arc::new(GoogleCloudStorageBuilder::from_env().with_http_connector(StallConnector).with_url(location).with_retry(retries()).build()?),
+        "az" => Arc::new(azure(variables).with_http_connector(StallConnector).with_url(location).with_retry(retries()).build()?),
         _ => return Err(invalid()),
     };
     Ok(Arc::new(PrefixStore::new(store, Path::from_url_path(url.path()).map_err(|_| invalid())?)))
+}
+
+fn azure(variables: Vec<(String, String)>) -> MicrosoftAzureBuilder {
+    let own = variables.into_iter().filter(|(name, _)| name.starts_with("AZURE_"));
+    let settings = own.filter_map(|(name, value)| Some((name.to_ascii_lowercase().parse().ok()?, value)));
+    settings.fold(MicrosoftAzureBuilder::from_env(), |builder, (key, value)| builder.with_config(key, value))
 }
 
 fn variables() -> impl Iterator<Item = (String, String)> {
@@ -242,6 +290,17 @@ mod tests {
         assert_ne!(first, second.unwrap());
         assert_eq!(own.get("a/b").await.unwrap().unwrap(), if first { "first" } else { "second" });
         assert_eq!(own.list("a").await.unwrap().len(), 1);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn small_requests_do_not_wait_for_large_transfers() {
+        let objects = Remote::new(Store::Open(Arc::new(object_store::memory::InMemory::new())), Handle::current(), usize::MAX);
+        let _busy = [&objects.uploads, &objects.downloads].map(|queue| queue.try_acquire_many(MAX_TRANSFERS as u32).unwrap());
+        objects.put("run/log/1", "small".into()).await.unwrap();
+        assert_eq!(objects.get("run/log/1").await.unwrap().unwrap(), "small");
+        let hour = Duration::from_secs(3600);
+        assert!(tokio::time::timeout(hour, objects.put("run/log/2", vec![0; SMALL_BYTES + 1].into())).await.is_err());
+        assert!(tokio::time::timeout(hour, objects.get("run/part/1/0")).await.is_err());
     }
 
     #[test]

@@ -1,10 +1,12 @@
 //! Reads a past state: the parts of a base, then the segments after it. A damaged piece is left out, and another route is tried.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures::{Stream, StreamExt, stream};
-use wheelhouse_base::{Moment, Point, Revision};
+use tokio::time::{Instant, sleep};
+use wheelhouse_base::{Backoff, Moment, Point, Revision};
 use wheelhouse_mvcc::codec::Header;
 use wheelhouse_mvcc::{KeyRange, KeyValue, RECORD_OVERHEAD, Snapshot, State};
 use wheelhouse_runtime::boxed::BoxFuture;
@@ -18,6 +20,11 @@ use crate::{Archive, ArchiveError, Catalog};
 
 /// The archive does not keep leases. A hosted cluster uses them only to expire Events, after an hour.
 const LEASE_SECONDS: i64 = 3600;
+
+const RETRY: Backoff = Backoff { first: Duration::from_millis(250), max: Duration::from_secs(5) };
+
+/// How long a failed download is retried. Giving up discards the pieces that were read before it.
+const RETRY_FOR: Duration = Duration::from_secs(60);
 
 /// Which records to read, and who pays for their memory.
 #[derive(Default)]
@@ -121,7 +128,20 @@ impl Archive {
     }
 
     pub(crate) fn downloads(&self, names: Vec<Name>) -> impl Stream<Item = (Name, Result<Bytes, ArchiveError>)> + Send + Unpin {
-        stream::iter(names).map(move |name| async move { (name, self.download(name).await) }).buffered(AT_ONCE).boxed()
+        stream::iter(names).map(move |name| async move { (name, self.download_with_retries(name).await) }).buffered(AT_ONCE).boxed()
+    }
+
+    async fn download_with_retries(&self, name: Name) -> Result<Bytes, ArchiveError> {
+        let (mut failing_since, mut pause) = (None, RETRY.first);
+        loop {
+            match self.download(name).await {
+                Err(error @ ArchiveError::Bucket(_))
+                    if !error.is_refusal() && failing_since.get_or_insert_with(Instant::now).elapsed() < RETRY_FOR => {}
+                result => return result,
+            }
+            sleep(pause).await;
+            pause = RETRY.after(pause);
+        }
     }
 
     fn mismatch(&self, name: Name) -> ArchiveError {

@@ -58,8 +58,10 @@ impl Retention {
         // Parts without an index are left from an upload or a deletion that was interrupted.
         let expired: BTreeSet<_> = old_bases.iter().map(Base::key).collect();
         let indexed: BTreeSet<_> = catalog.runs.iter().flat_map(|run| &run.bases).map(Base::key).collect();
-        let is_expired = |base: &Base, written| expired.contains(&base.key()) || (!indexed.contains(&base.key()) && is_older(written, 0));
-        let parts = catalog.parts.iter().filter(|(base, _, written)| is_expired(base, *written));
+        // An upload over a slow link can take days, so all its parts stay while one of them is recent.
+        let recent: BTreeSet<_> = catalog.parts.iter().filter(|(.., written)| !is_older(*written, 0)).map(|(base, ..)| base.key()).collect();
+        let is_expired = |key| expired.contains(&key) || (!indexed.contains(&key) && !recent.contains(&key));
+        let parts = catalog.parts.iter().filter(|(base, ..)| is_expired(base.key()));
         expiry.expired.extend(parts.map(|(base, number, _)| Name::Part(*base, *number)));
         expiry
     }
@@ -90,6 +92,13 @@ mod tests {
     fn run_is_kept_while_its_idle_time_is_within_the_window() {
         assert_eq!(expired("1 2-5 2?4 5@40 | 41", 45), "");
         assert_eq!(expired("1 2-5 2?4 5@40 | 41", 50), "2-5 2-4 5 1");
+    }
+
+    #[test]
+    fn parts_without_an_index_stay_until_their_upload_has_stopped_for_a_day() {
+        let base = catalog("1").runs[0].bases[0];
+        let uploading = Catalog::new([(Name::Part(base, 0), 1, day(1)), (Name::Part(base, 1), 1, day(5))]);
+        assert_eq!([5, 7].map(|today| Retention::default().expire(&uploading, day(today)).expired.len()), [0, 2]);
     }
 
     #[test]

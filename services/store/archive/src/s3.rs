@@ -4,9 +4,15 @@ use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, Checksum};
 use object_store::{Certificate, ClientOptions};
 
 use crate::OpenError;
+use crate::stall::StallConnector;
 
 /// Amazon S3 refuses an upload without a checksum if the bucket has Object Lock.
 pub(crate) const CHECKSUM: Checksum = Checksum::SHA256;
+
+/// For the service's bucket and for tenants'. Some stores lack `DeleteObjects`, and the archive deletes one object at a time anyway.
+pub(crate) fn builder() -> AmazonS3Builder {
+    AmazonS3Builder::new().with_disable_bulk_delete(true).with_http_connector(StallConnector)
+}
 
 /// Reads the `AWS_` variables as the library does, and in addition:
 ///
@@ -31,7 +37,7 @@ pub(crate) fn from_variables(variables: impl Iterator<Item = (String, String)>) 
     let mut settings: Vec<_> = variables.into_iter().filter_map(parse).collect();
     let is_endpoint = |key: &AmazonS3ConfigKey| matches!(key, AmazonS3ConfigKey::Endpoint | AmazonS3ConfigKey::S3Endpoint);
     let allows_http = settings.iter().any(|(key, value)| is_endpoint(key) && value.starts_with("http://"));
-    let mut builder = AmazonS3Builder::new().with_client_options(options.with_allow_http(allows_http));
+    let mut builder = builder().with_client_options(options.with_allow_http(allows_http));
     match settings.iter().position(|(key, value)| *key == AmazonS3ConfigKey::Checksum && value.eq_ignore_ascii_case("none")) {
         Some(position) => drop(settings.remove(position)),
         None => builder = builder.with_checksum_algorithm(CHECKSUM),

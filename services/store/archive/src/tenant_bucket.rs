@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use object_store::aws::AmazonS3Builder;
 use object_store::prefix::PrefixStore;
 use tokio::runtime::Handle;
 
@@ -58,7 +57,7 @@ impl TenantBucket<'_> {
             return Err(TenantBucketError::Credentials);
         }
         let (name, prefix) = path.split_once('/').unwrap_or((path, ""));
-        let mut builder = AmazonS3Builder::new().with_bucket_name(name).with_region(self.region).with_retry(retries());
+        let mut builder = crate::s3::builder().with_bucket_name(name).with_region(self.region).with_retry(retries());
         builder = builder.with_checksum_algorithm(crate::s3::CHECKSUM);
         builder = builder.with_access_key_id(self.access_key_id).with_secret_access_key(self.secret_access_key);
         if !self.endpoint.is_empty() {

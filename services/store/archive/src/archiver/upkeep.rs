@@ -11,6 +11,9 @@ use crate::ArchiveError;
 /// Between checks, and between merges while a cluster changes. Its archive then has at most 720 small segments.
 const INTERVAL: Duration = Duration::from_secs(3600);
 
+/// A cluster that does not change is checked in one of this many passes at least, which is about daily.
+const MAX_IDLE_PASSES: usize = 32;
+
 /// After a check that failed, or that ran while the bucket was perhaps still being emptied.
 const RECHECK_AFTER: Duration = Duration::from_secs(30);
 
@@ -21,18 +24,49 @@ struct LastPass {
     expires_at: Option<Timestamp>,
 }
 
+/// Decides which passes check the bucket. A host's idle clusters take turns, so together they cost about as much as one that changes, until
+/// each is down to a check a day.
+#[derive(Default)]
+struct Turns {
+    uploads: Option<u64>,
+    skipped: usize,
+}
+
+impl Turns {
+    fn is_due(&mut self, uploads: u64, clusters: usize) -> bool {
+        let period = clusters.clamp(1, MAX_IDLE_PASSES);
+        if self.uploads.replace(uploads) != Some(uploads) {
+            // Spreads the turns of clusters that become idle together.
+            self.skipped = rand::random_range(0..period);
+            return true;
+        }
+        self.skipped = if self.skipped + 1 >= period { 0 } else { self.skipped + 1 };
+        self.skipped == 0
+    }
+}
+
 impl Archiver {
     pub(super) async fn keep_up(&self) {
         // Spread out, because a host's leaderships all begin at once.
         let next_pass = || Instant::now() + INTERVAL.mul_f64(rand::random_range(0.5..1.0));
         let (mut watch, mut last_pass) = (self.parts.archive.bucket.watch(), LastPass::default());
-        let (mut pass_at, mut rechecks) = (next_pass(), false);
+        let (mut pass_at, mut rechecks, mut turns) = (next_pass(), false, Turns::default());
         loop {
             let check_at = if rechecks { Instant::now() + RECHECK_AFTER } else { pass_at };
-            rechecks = timeout_at(check_at, watch.emptied()).await.is_ok();
-            match self.is_intact().await {
+            let is_emptied = timeout_at(check_at, watch.emptied()).await.is_ok();
+            let is_suspect = is_emptied || rechecks;
+            // An upload that is under way may have lost its first parts, so it is checked when it has ended.
+            rechecks = is_emptied || (rechecks && !self.has_backup());
+            let is_due = is_suspect || turns.is_due(self.progress.lock().uploads, watch.watchers());
+            match if is_due { self.is_intact().await } else { Ok(true) } {
                 Ok(true) => {}
-                Ok(false) | Err(ArchiveError::Superseded) => self.repair().await,
+                Ok(false) => {
+                    if !is_suspect {
+                        watch.alert_all();
+                    }
+                    self.repair().await;
+                }
+                Err(ArchiveError::Superseded) => self.repair().await,
                 Err(error) => {
                     tracing::debug!(cluster = %self.parts.archive.cluster, error = error.detailed(), "failed to check the archive; retrying");
                     rechecks = true;

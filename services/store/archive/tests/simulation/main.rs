@@ -4,8 +4,13 @@
 
 mod bucket;
 mod bursts;
+mod costs;
 mod keys;
 mod losses;
+mod odd;
+mod probes;
+mod responses;
+mod slow;
 mod times;
 mod world;
 
