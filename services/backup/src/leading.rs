@@ -19,7 +19,7 @@ use crate::{Backups, ReplicaBackup, own_bucket};
 /// How long a stopping leader tries to upload its last changes.
 const LAST_UPLOAD: Duration = Duration::from_secs(3);
 
-/// How long one attempt of a rollback to archive the present state may take.
+/// How long a rollback that archives the present state waits for a bucket that does not answer.
 const PRESENT_UPLOAD: Duration = Duration::from_secs(10);
 
 /// Before each attempt to take an archive back. A service that was just recovered has archived its system cluster by then.
@@ -64,7 +64,11 @@ impl ReplicaBackup {
             let leads = self.replica.store.leadership().borrow().leader == Some(self.replica.id.replica);
             let has_state = || self.replica.group.load().is_ok() && !wheelhouse_apiserver::frozen::is_frozen(&self.replica.store.snapshot());
             let Some(archiver) = self.archiver().filter(|_| leads && has_state()) else { return };
-            tokio::join!(self.try_flush(Some(archiver), LAST_UPLOAD), self.try_flush(self.copy_archiver(), LAST_UPLOAD));
+            let uploads = async { tokio::join!(self.try_flush(Some(archiver), LAST_UPLOAD), self.try_flush(self.copy_archiver(), LAST_UPLOAD)) };
+            // The process is ending, so even an upload that advances is cut off. The replicas keep the changes.
+            if tokio::time::timeout(LAST_UPLOAD, uploads).await.is_err() {
+                tracing::warn!(replica = %self.replica.id, "timed out archiving the last changes");
+            }
         })
     }
 
@@ -75,17 +79,18 @@ impl ReplicaBackup {
                 // The service may have an archive that this host was started without.
                 return if service_has_archive { Err("the leader's host cannot archive them first".to_owned()) } else { Ok(()) };
             };
-            let uploaded = tokio::time::timeout(PRESENT_UPLOAD, archiver.flush()).await.map_err(|_| "timed out archiving them first".to_owned())?;
+            let uploaded = archiver.flush_unless_stalled(PRESENT_UPLOAD).await.ok_or("timed out archiving them first")?;
             uploaded.map_err(|error| format!("failed to archive them first: {}", for_tenant(error)))
         })
     }
 
+    /// Gives up if the bucket does not answer within `limit`.
     pub(super) async fn try_flush(&self, archiver: Option<Arc<Archiver>>, limit: Duration) {
         let Some(archiver) = archiver else { return };
-        match tokio::time::timeout(limit, archiver.flush()).await {
-            Ok(Ok(())) => {}
-            Ok(Err(error)) => tracing::warn!(replica = %self.replica.id, error = error.detailed(), "failed to archive the last changes"),
-            Err(_) => tracing::warn!(replica = %self.replica.id, "timed out archiving the last changes"),
+        match archiver.flush_unless_stalled(limit).await {
+            Some(Ok(())) => {}
+            Some(Err(error)) => tracing::warn!(replica = %self.replica.id, error = error.detailed(), "failed to archive the last changes"),
+            None => tracing::warn!(replica = %self.replica.id, "timed out archiving the last changes"),
         }
     }
 

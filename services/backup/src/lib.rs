@@ -24,9 +24,11 @@ mod load;
 mod own_bucket;
 mod parts;
 mod past;
+mod probing;
 pub mod purge;
 pub mod recover;
 mod restore;
+mod rota;
 mod rules;
 mod source;
 mod stopped;
@@ -42,7 +44,7 @@ use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use wheelhouse_apiserver::ApiServer;
-use wheelhouse_archive::{Archive, Archiver, ArchiverParts, Bucket, Escrow, RecoveryPublicKey, Retention, Timeline};
+use wheelhouse_archive::{Archive, Archiver, ArchiverParts, Bucket, Escrow, Feature, RecoveryPublicKey, Retention, Timeline, Uplink};
 use wheelhouse_base::{Revision, Timestamp};
 use wheelhouse_fleet::cluster::archiving::ReplicaReport;
 use wheelhouse_fleet::cluster::{NO_ARCHIVE, OWN_BUCKET};
@@ -69,6 +71,10 @@ pub struct Backups {
     /// The hash of the service's CA.
     service: String,
     tenant_endpoints: Vec<String>,
+    /// Shared by all tenants' buckets, so that none of them can hold up the service's.
+    tenant_uplink: Uplink,
+    /// What the last probe of the bucket found.
+    lacking: Arc<Mutex<Vec<Feature>>>,
     /// The host's own, which outlives the threads of a throttled cluster.
     runtime: Handle,
     /// When this host recovered the service, or changed its location.
@@ -94,7 +100,19 @@ impl Backups {
         let tenant_endpoints = flags.tenant_bucket_endpoints.clone();
         let recipient = watch::Sender::new(recipient);
         let timers = flags.timers;
-        Self { bucket, location, recipient, retention, timers, service, tenant_endpoints, runtime: Handle::current(), moved_at: Arc::default() }
+        Self {
+            bucket,
+            location,
+            recipient,
+            retention,
+            timers,
+            service,
+            tenant_endpoints,
+            tenant_uplink: Uplink::default(),
+            lacking: Arc::default(),
+            runtime: Handle::current(),
+            moved_at: Arc::default(),
+        }
     }
 
     pub fn timers(&self) -> Timers {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use k8s_openapi::api::core::v1::Secret;
 use serde_json::Value;
+use wheelhouse_archive::Feature;
 use wheelhouse_base::{Clock, ClusterId, Revision, Timestamp};
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_fleet::cluster::custody::{DELETED_AT_LABEL, Owner};
@@ -77,7 +78,11 @@ async fn pass(backups: &Backups, system: &Client, now: Timestamp) -> anyhow::Res
             backups.bucket.purge(&cluster).await?;
             let options = DeleteOptions { uid: item["metadata"]["uid"].as_str().map(str::to_owned), ..DeleteOptions::default() };
             secrets.delete(item["metadata"]["name"].as_str().unwrap_or_default(), &options).await?;
-            tracing::info!(%cluster, "destroyed the keys and the archive of a deleted cluster");
+            if backups.lacking.lock().contains(&Feature::Erasure) {
+                tracing::info!(%cluster, "deleted the keys and the archive of a deleted cluster; the bucket keeps their old versions");
+            } else {
+                tracing::info!(%cluster, "destroyed the keys and the archive of a deleted cluster");
+            }
         }
     }
     Ok(())

@@ -11,7 +11,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 use wheelhouse_apiserver::backup::{RecallError, Recalled};
 use wheelhouse_apiserver::frozen::is_frozen;
 use wheelhouse_apiserver::version::minor_of;
@@ -32,7 +32,7 @@ use step::{Ending, Next, Output, RestoreError, Step, running};
 /// A full disk may last, and the API is frozen until the first attempt after it has room.
 const RETRY: Backoff = Backoff { first: Duration::from_millis(200), max: Duration::from_secs(2) };
 
-/// How long the API stays frozen while the present state is being archived.
+/// How long the API stays frozen for a bucket that does not answer.
 const FROZEN_UPLOAD_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Loads, archives and restores a cluster for one leadership.
@@ -176,7 +176,7 @@ impl<'a> Restorer<'a> {
             }
             Step::Freeze { .. } => return self.freeze().await,
             Step::Archive { .. } => {
-                let uploaded = timeout(FROZEN_UPLOAD_TIMEOUT, self.archiver()?.flush()).await.map_err(|_| RestoreError::UploadTimeout)?;
+                let uploaded = self.archiver()?.flush_unless_stalled(FROZEN_UPLOAD_TIMEOUT).await.ok_or(RestoreError::UploadTimeout)?;
                 uploaded.map_err(|error| RestoreError::Upload(for_tenant(error)))?;
             }
             &Step::Mark { target, before } => {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 use wheelhouse_apiserver::backup::RecallError;
 use wheelhouse_archive::{Archive, CUT_AFTER};
-use wheelhouse_base::{ClusterId, Moment, Point};
+use wheelhouse_base::{ClusterId, Moment, Point, Revision};
 use wheelhouse_client::ListOptions;
 use wheelhouse_fleet::effects::write_proof;
 use wheelhouse_kinds::fleet::{ControlPlaneReplica, GROUP, SYSTEM_NAMESPACE, VERSION};
@@ -14,8 +14,12 @@ use wheelhouse_pki::ClusterBundle;
 use crate::Service;
 use crate::past::for_tenant;
 
-/// Between listings while a clone waits for its source's upload.
+/// Between listings while a clone waits for its source's upload. The pauses grow with the wait.
 const UPLOAD_PAUSE: Duration = Duration::from_millis(100);
+const MAX_UPLOAD_PAUSE: Duration = Duration::from_secs(5);
+
+/// How long a source whose archive has advanced may take for its next segment.
+const SEGMENT_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Waits until the source has archived every write that it acknowledged before now, as far as `moment` needs them.
 pub async fn await_upload(service: &Service, archive: &Archive, source: &ClusterBundle, moment: Moment) -> Result<(), RecallError> {
@@ -35,13 +39,31 @@ pub async fn await_upload(service: &Service, archive: &Archive, source: &Cluster
         let advice = format!("moments up to {archived} can be cloned without it");
         return Err(RecallError::Unavailable(format!("waiting for the source, which may have changes that are not archived; {advice}")));
     };
-    while end().await?.revision < written {
+    await_revision(|| async { Ok(end().await?.revision) }, archived.revision, written, deadline).await
+}
+
+/// Waits beyond `deadline` while the archive's end advances. Another attempt would wait for a later write, which a source that lags never reaches.
+async fn await_revision<F: Future<Output = Result<Revision, RecallError>>>(
+    end: impl Fn() -> F,
+    mut archived: Revision,
+    wanted: Revision,
+    mut deadline: Instant,
+) -> Result<(), RecallError> {
+    let began = Instant::now();
+    loop {
+        let reached = end().await?;
+        if reached >= wanted {
+            return Ok(());
+        }
+        if reached > archived {
+            archived = reached;
+            deadline = Instant::now() + SEGMENT_TIMEOUT;
+        }
         if Instant::now() >= deadline {
             return Err(RecallError::Unavailable("waiting for the source's latest changes to be archived".to_owned()));
         }
-        sleep(UPLOAD_PAUSE).await;
+        sleep((began.elapsed() / 50).clamp(UPLOAD_PAUSE, MAX_UPLOAD_PAUSE)).await;
     }
-    Ok(())
 }
 
 /// The fleet stops a cluster's replicas only after their last upload.
@@ -50,4 +72,20 @@ async fn has_stopped(service: &Service, cluster: &ClusterId) -> Result<bool, Rec
     let listed = service.system.api(GROUP, VERSION, "controlplanereplicas", SYSTEM_NAMESPACE).items::<ControlPlaneReplica>(&options).await;
     let replicas = listed.map_err(|error| RecallError::Unavailable(format!("failed to list the source's replicas: {error}")))?;
     Ok(replicas.iter().all(|replica| replica.is_deleting() || (replica.spec.suspended && !replica.spec.moving)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn clone_waits_for_a_source_whose_uploads_advance_but_not_for_one_that_is_stuck() {
+        let began = Instant::now();
+        let each_minute = || async { Ok((began.elapsed().as_secs() + 55) / 60) };
+        assert!(await_revision(each_minute, 0, 20, began + 2 * CUT_AFTER).await.is_ok());
+
+        let began = Instant::now();
+        assert!(await_revision(|| async { Ok(0) }, 0, 20, began + 2 * CUT_AFTER).await.is_err());
+        assert_eq!(began.elapsed().as_secs(), 10);
+    }
 }

@@ -6,6 +6,8 @@
 //! | A suspended cluster's state is missing | The fleet starts its stores for another upload |
 //! | A suspended cluster has not loaded its state since a recovery | The same; its leader then loads it |
 //! | A deleted cluster's state is missing | It is not offered for an undelete until the state is back |
+//!
+//! Clusters take [turns](crate::rota), except after the bucket was emptied or the recovery key was replaced.
 
 use std::time::Duration;
 
@@ -28,6 +30,7 @@ use wheelhouse_mvcc::{KeyRange, Snapshot};
 
 use crate::escrow::Escrowed;
 use crate::recover::decode_cluster;
+use crate::rota::Rota;
 use crate::{Backups, Service, keys, purge};
 
 /// Lets the elections after a start pass first.
@@ -60,12 +63,22 @@ impl Checker<'_> {
     pub async fn run(&self) {
         let (mut watch, mut pause) = (self.backups.bucket.watch(), FIRST_PASS);
         let mut recipient = self.backups.recipient.subscribe();
+        let mut rota = Rota::default();
         loop {
             let is_emptied = tokio::select! {
                 emptied = timeout(pause, watch.emptied()) => emptied.is_ok(),
-                _ = recipient.changed() => false,
+                _ = recipient.changed() => {
+                    rota = Rota::default();
+                    false
+                }
             };
-            let passed = Box::pin(self.pass()).await;
+            // What a pass finds while the bucket is perhaps still being emptied does not count as a turn.
+            let passed = if is_emptied {
+                rota = Rota::default();
+                Box::pin(self.pass(&mut Rota::default())).await
+            } else {
+                Box::pin(self.pass(&mut rota)).await
+            };
             if let Err(error) = &passed {
                 tracing::warn!(error = format!("{error:#}"), "failed to check the archives of stopped clusters; retrying");
             }
@@ -74,24 +87,25 @@ impl Checker<'_> {
     }
 
     /// One cluster's failure does not keep the others from their check.
-    async fn pass(&self) -> anyhow::Result<()> {
+    async fn pass(&self, rota: &mut Rota) -> anyhow::Result<()> {
         let options = ListOptions { label_selector: CLUSTER_LABEL.to_owned(), ..ListOptions::default() };
         let secrets: Value = self.system.api("", "v1", "secrets", SYSTEM_NAMESPACE).list(&options).await?;
         purge::check_ownership(self.backups, &secrets).await?;
         let mut result = Ok(());
+        rota.begin_pass();
         for secret in secrets["items"].as_array().into_iter().flatten() {
             let Some((id, owner)) = purge::owner(secret).filter(|(id, _)| !id.is_system()) else { continue };
             let checked = if owner.deleted_at.is_some() {
-                self.check_deleted(&id, owner, secret).await
+                self.check_deleted(&id, owner, secret, rota).await
             } else {
-                self.check_suspended(&id, owner, secret).await
+                self.check_suspended(&id, owner, secret, rota).await
             };
             result = result.and(checked.map_err(|error| error.context(format!("cluster {id}"))));
         }
         result
     }
 
-    async fn check_suspended(&self, id: &ClusterId, owner: Owner, secret: &Value) -> anyhow::Result<()> {
+    async fn check_suspended(&self, id: &ClusterId, owner: Owner, secret: &Value, rota: &mut Rota) -> anyhow::Result<()> {
         let clusters = self.system.api(GROUP, VERSION, "clusters", &owner.namespace);
         let Some(cluster) = clusters.find::<Cluster>(&owner.name).await?.filter(|cluster| !cluster.is_ready() && !cluster.is_deleting()) else {
             return Ok(());
@@ -102,6 +116,10 @@ impl Checker<'_> {
             return Ok(());
         }
         let reported = replicas.iter().filter_map(|replica| Some(replica.status.as_ref()?.revision)).max().unwrap_or(0);
+        // A cluster that is reported as not archived is checked in every pass.
+        if archiving::failure(&cluster).is_none() && !rota.is_due(id, Some(reported)) {
+            return Ok(());
+        }
         let end = self.inspect(id, &owner, &cluster.whole_spec(), cluster.settings(), secret).await?;
         let is_whole = end.is_some_and(|end| end >= reported);
         // Release 0.3.0 left the load to the resume.
@@ -112,12 +130,17 @@ impl Checker<'_> {
             tracing::info!(cluster = %id, is_whole, "starting the stores of a suspended cluster to archive it");
             clusters.patch::<Value>(&owner.name, "", PatchKind::Merge, "", &annotations::ARCHIVE_AGAIN.patch("true")).await?;
             sleep(WAKE_PAUSE).await;
+        } else if is_whole {
+            rota.checked(id, Some(reported));
         }
         Ok(())
     }
 
     /// The label makes the tenant API list the offer. Without it, the ConfigMap stays for the day that the bucket is put back.
-    async fn check_deleted(&self, id: &ClusterId, owner: Owner, secret: &Value) -> anyhow::Result<()> {
+    async fn check_deleted(&self, id: &ClusterId, owner: Owner, secret: &Value, rota: &mut Rota) -> anyhow::Result<()> {
+        if !rota.is_due(id, None) {
+            return Ok(());
+        }
         let (config_maps, name) = (self.system.api("", "v1", "configmaps", &owner.namespace), DeletedCluster::config_map_name(id));
         let offer = config_maps.find::<ConfigMap>(&name).await?;
         let spec = offer.as_ref().and_then(DeletedCluster::read).map(|deleted| deleted.spec).unwrap_or_default();
@@ -128,6 +151,7 @@ impl Checker<'_> {
             let patch = json!({"metadata": {"labels": {DELETED_LABEL: is_whole.then_some(id)}}});
             config_maps.patch::<Value>(&name, "", PatchKind::Merge, "", &patch).await?;
         }
+        rota.checked(id, None);
         Ok(())
     }
 

@@ -23,7 +23,7 @@ use crate::{Hooks, Replica, ReplicaBackup, Restorer};
 
 const RETRY: Duration = Duration::from_secs(1);
 
-/// The tenant's own bucket gets one attempt: its settings may be wrong for good.
+/// The tenant's own bucket gets one attempt: its settings may be wrong for good. It ends when the bucket is silent for this long.
 const COPY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A result is checked again this often while other replicas keep the cluster from stopping.

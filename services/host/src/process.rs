@@ -189,6 +189,9 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     tasks.spawn("service-settings", settings.run(Arc::clone(&host), tasks.stop_signal()));
     tasks.spawn("reports", report::run(Arc::clone(&host), tasks.stop_signal()));
     tasks.spawn("audit-bucket", host.audit.check_bucket(metrics.clone(), tasks.stop_signal()));
+    if let Some(backups) = &host.backups {
+        tasks.spawn("bucket-probe", backups.probe_bucket(metrics.clone(), tasks.stop_signal()));
+    }
     tasks.spawn("notices", host.audit.send_notices(tasks.stop_signal()));
     tasks.spawn("disk-space", Arc::clone(&host).watch_disk(tasks.stop_signal()));
     tasks.spawn("disk-health", disk_health::watch(Arc::clone(&host), Arc::clone(&witness), flags.disk_thresholds(), tasks.stop_signal()));
@@ -267,6 +270,9 @@ fn serve_status(tasks: &Tasks, listener: TcpListener, host: &Arc<Host>, consensu
             host.metrics.gauge("wheelhouse_host_tasks", "Async tasks alive in this process.", &[]).set(tasks as f64);
             host.memory.update_metrics(&host.metrics);
             unload::update_metrics(&host, &host.metrics);
+            if let Some(backups) = &host.backups {
+                backups.bucket().update_metrics(&host.metrics);
+            }
             // Not kept between scrapes: the last lag of a replica that has stopped would stay for ever.
             let archiving = Metrics::default();
             crate::host::capacity::report(&host, &archiving);

@@ -160,8 +160,8 @@ impl Follower {
         if !self.awaits_folder && !self.needs_probe() {
             return Ok(());
         }
-        let clusters = tokio::time::timeout(PROBE_TIMEOUT, backups.bucket().clusters()).await.context("the archive does not answer")??;
-        anyhow::ensure!(clusters.contains(&ClusterId::system()), "{} holds no backup of the system cluster", archive.location);
+        let lookup = tokio::time::timeout(PROBE_TIMEOUT, backups.bucket().has_keys(&ClusterId::system())).await;
+        anyhow::ensure!(lookup.context("the archive does not answer")??, "{} holds no backup of the system cluster", archive.location);
         self.awaits_folder = false;
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! `check-archive`: proves that a recovery would work, and changes nothing.
+//! `check-archive`: proves that a recovery would work, and probes the bucket. It changes no backup.
 //!
 //! The system cluster's archived state says which clusters should be there, so a cluster that the bucket lacks altogether fails too.
 
@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use futures::future::BoxFuture;
-use wheelhouse_archive::{Archive, Bucket, RecoveryKey, Selection};
+use wheelhouse_archive::{Archive, Bucket, Feature, RecoveryKey, Selection};
 use wheelhouse_base::{Clock, ClusterId, Moment, SystemClock};
 use wheelhouse_fleet::cluster::archiving;
 use wheelhouse_kinds::fleet::Cluster;
@@ -53,6 +53,16 @@ async fn check_all(flags: &ArchiveSource) -> anyhow::Result<()> {
                 println!("{id}: FAILED, {name}{error:#}");
             }
         }
+    }
+    // A recovery works despite these, and credentials that only read are enough for the check.
+    match bucket.probe().await {
+        Ok(lacking) => {
+            for feature in lacking {
+                // Versions are harmless with a lifecycle rule, which the probe cannot see.
+                eprintln!("{}: {}", if feature == Feature::Erasure { "note" } else { "warning" }, feature.warning());
+            }
+        }
+        Err(error) => eprintln!("note: cannot probe the bucket's features, which needs write access: {error}"),
     }
     ensure!(failures == 0, "{failures} clusters cannot be recovered");
     Ok(())

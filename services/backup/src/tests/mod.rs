@@ -1,5 +1,6 @@
 //! Restores, clones and last uploads, against a store and a bucket in memory.
 
+mod probing;
 mod world;
 
 use std::sync::Arc;
