@@ -107,7 +107,7 @@ pub async fn submit(State(app): State<App>, form: Submitted<Visit, SignIn>) -> R
 /// The page to go to after signing in: one of the console's, whatever the form says.
 pub(super) fn own_page(next: &str) -> &str {
     let known = ["/clusters", "/new-cluster", "/search", "/usage", "/audit", "/api-keys", "/members", "/identity-providers"];
-    let mut known = known.into_iter().chain(["/cli", "/credentials", "/destinations", "/notifications"]);
+    let mut known = known.into_iter().chain(["/cli", "/credentials", "/deleted-clusters", "/destinations", "/notifications"]);
     let is_own = |page: &str| next.strip_prefix(page).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
     let plain = next.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"/-.".contains(&byte));
     if plain && !next.contains("..") && known.any(is_own) { next } else { "/clusters" }

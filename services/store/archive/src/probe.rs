@@ -48,10 +48,7 @@ impl Feature {
         match self {
             Self::ConditionalCreate => "the bucket does not support conditional writes, so there are no audit logs; upgrade the store",
             Self::Listing => "the bucket does not list its objects, so no backup can be found; allow listings",
-            Self::Replacement => {
-                "the bucket refuses to replace objects, so nothing expires and audit logs cannot save their progress; \
-                 use a lock that keeps versions instead"
-            }
+            Self::Replacement => "the bucket refuses to replace objects, so nothing expires; use a lock that keeps versions instead",
             Self::Deletion => "the bucket refuses to delete objects, so expired backups, deleted clusters and replaced keys stay; allow deletions",
             Self::Erasure => {
                 "the bucket keeps old versions, so deleted clusters and replaced keys stay readable; \
