@@ -5,7 +5,7 @@ use std::fmt::Debug;
 
 use bytes::Bytes;
 use openraft::entry::EntryPayload;
-use openraft::raft::TransferLeaderError;
+use openraft::raft::{AppendError, TransferLeaderError};
 use wheelhouse_rocks::codec::{DecodeError, Reader, Writer};
 
 use crate::encode::*;
@@ -67,4 +67,21 @@ fn elections_and_transfers_keep_their_bytes() {
     for (bytes, response) in responses {
         golden(bytes, response, write_transfer_response, read_transfer_response);
     }
+}
+
+#[test]
+fn append_responses_keep_their_bytes() {
+    let read = |bytes| read_append_response(bytes, Some(log_id(6, 9)), Some(log_id(7, 12)));
+    golden(&[0], Ok(Some(log_id(7, 12))), write_append_response, read);
+    golden(&[2], Err(AppendError::Conflict { log_id: log_id(6, 9), hint: None }), write_append_response, read);
+    golden(&[3, 8, 3, 0], Err(AppendError::HigherVote(Vote::new(8, 3))), write_append_response, read);
+}
+
+#[test]
+fn the_transfer_flag_overrides_only_the_lease_of_the_previous_term() {
+    let (leader, plain) = (Vote::new_committed(7, 2), VoteRequest::new(Vote::new(8, 3), Some(log_id(7, 9))));
+    let transfer = VoteRequest { leadership_transfer_from: Some(leader), ..plain.clone() };
+    golden(&[8, 3, 0, 1, 7, 9, 0], plain.clone(), write_vote_request, |bytes| read_vote_request(bytes, leader));
+    golden(&[8, 3, 0, 1, 7, 9, 1], transfer, write_vote_request, |bytes| read_vote_request(bytes, leader));
+    assert_eq!(read_vote_request(Bytes::from_static(&[8, 3, 0, 1, 7, 9, 1]), Vote::new_committed(6, 1)).unwrap(), plain);
 }

@@ -44,6 +44,9 @@ const START_PAUSE_MILLIS: (u64, u64) = (450, 250);
 /// These tries cover the time until Raft's election timeout.
 const START_TRIES: usize = 3;
 
+/// How long a replica that has just started waits for its former leader to confirm that it leads.
+const START_CONFIRM_TIMEOUT: Duration = Duration::from_secs(1);
+
 /// Why a leader is held dead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Evidence {
@@ -108,10 +111,22 @@ pub async fn after_start(group: Arc<Group>) {
             return;
         }
         let voted_for_another = now != before && now.leader_id.voted_for != group.id.replica.0;
-        if !voted_for_another && group.raft.trigger().elect(true).await.is_err() {
+        if !voted_for_another && end_remembered_lease(&group).await && group.raft.trigger().elect(true).await.is_err() {
             return;
         }
     }
+}
+
+/// Ends the lease that Raft grants at its start to the leader of the stored vote, unless that replica still leads. Returns whether to campaign.
+///
+/// It asks first, because an ended lease does not come back in the same term.
+async fn end_remembered_lease(group: &Group) -> bool {
+    let vote = group.vote();
+    let Leader::At { host, replica } = group.leader() else { return true };
+    if group.still_leads(&host, replica, vote, START_CONFIRM_TIMEOUT).await == Ok(true) || group.parking.hears_leader() {
+        return false;
+    }
+    group.raft.handle_transfer_leader(TransferRequest::new(vote, replica.0, None)).await.is_ok()
 }
 
 struct Succession {

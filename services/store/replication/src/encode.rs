@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use openraft::entry::EntryPayload;
-use openraft::raft::{AppendEntriesResponse, TransferLeaderError};
+use openraft::raft::{AppendError, TransferLeaderError};
 use wheelhouse_rocks::codec::{DecodeError, Reader, Writer};
 
 use crate::proposal::Proposal;
@@ -159,28 +159,25 @@ pub fn read_append_request(bytes: Bytes) -> Result<AppendRequest, DecodeError> {
     Ok(AppendRequest { vote, prev_log_id, entries, leader_commit })
 }
 
+/// Leaves out the log ids, which the request has, and the conflict hint, which older builds would reject.
 pub fn write_append_response(w: &mut Writer, response: &AppendResponse) {
     match response {
-        AppendEntriesResponse::Success => w.u8(0),
-        AppendEntriesResponse::PartialSuccess(upto) => {
-            w.u8(1);
-            write_log_id_option(w, upto.as_ref());
-        }
-        AppendEntriesResponse::Conflict => w.u8(2),
-        AppendEntriesResponse::HigherVote(vote) => {
+        Ok(_) => w.u8(0),
+        Err(AppendError::Conflict { log_id: _, hint: _ }) => w.u8(2),
+        Err(AppendError::HigherVote(vote)) => {
             w.u8(3);
             write_vote(w, vote);
         }
     }
 }
 
-pub fn read_append_response(bytes: Bytes) -> Result<AppendResponse, DecodeError> {
+/// Reads the response to an append of the entries after `prev` up to `last`. No release accepts only a part of them.
+pub fn read_append_response(bytes: Bytes, prev: Option<LogId>, last: Option<LogId>) -> Result<AppendResponse, DecodeError> {
     let mut r = Reader::new(bytes);
     let response = match r.u8()? {
-        0 => AppendEntriesResponse::Success,
-        1 => AppendEntriesResponse::PartialSuccess(read_log_id_option(&mut r)?),
-        2 => AppendEntriesResponse::Conflict,
-        3 => AppendEntriesResponse::HigherVote(read_vote(&mut r)?),
+        0 => Ok(last),
+        2 => Err(AppendError::Conflict { log_id: prev.ok_or(DecodeError::Invalid("conflict reported at the start of the log"))?, hint: None }),
+        3 => Err(AppendError::HigherVote(read_vote(&mut r)?)),
         other => return Err(DecodeError::Unknown { what: "append response", value: u64::from(other) }),
     };
     r.finish()?;
@@ -190,13 +187,15 @@ pub fn read_append_response(bytes: Bytes) -> Result<AppendResponse, DecodeError>
 pub fn write_vote_request(w: &mut Writer, request: &VoteRequest) {
     write_vote(w, &request.vote);
     write_log_id_option(w, request.last_log_id.as_ref());
-    w.bool(request.leadership_transfer);
+    w.bool(request.leadership_transfer_from.is_some());
 }
 
-pub fn read_vote_request(bytes: Bytes) -> Result<VoteRequest, DecodeError> {
+/// `own` is the voter's vote. The wire only flags a transfer, whose source is the leader of the term before the candidate's.
+pub fn read_vote_request(bytes: Bytes, own: Vote) -> Result<VoteRequest, DecodeError> {
     let mut r = Reader::new(bytes);
     let mut request = VoteRequest::new(read_vote(&mut r)?, read_log_id_option(&mut r)?);
-    request.leadership_transfer = r.bool()?;
+    let follows_source = own.committed && own.leader_id.term + 1 == request.vote.leader_id.term;
+    request.leadership_transfer_from = (r.bool()? && follows_source).then_some(own);
     r.finish()?;
     Ok(request)
 }

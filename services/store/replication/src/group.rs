@@ -8,6 +8,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::errors::RaftError;
+use openraft::raft::AppendError;
 use tokio::sync::{Mutex, oneshot, watch};
 use wheelhouse_base::{HostName, ReplicaId, Term};
 use wheelhouse_mvcc::codec::decode_command;
@@ -32,7 +33,7 @@ use crate::pacing::Pacing;
 use crate::parking::Parking;
 use crate::peers::{Operation, Peers, Refused, Route, Service};
 use crate::propose::{self, Pending};
-use crate::raft_types::{AppendResponse, Raft, SnapshotOf};
+use crate::raft_types::{Raft, SnapshotOf, Vote};
 use crate::read_index;
 use crate::snapshot::{Answer, Incoming, ReceiveError};
 use crate::space::Quota;
@@ -209,6 +210,11 @@ impl Group {
         }
     }
 
+    /// This replica's vote as Raft last published it.
+    pub fn vote(&self) -> Vote {
+        self.raft.server_metrics().borrow_watched().vote
+    }
+
     pub fn leads(&self) -> Option<Term> {
         let leadership = *self.leadership.borrow();
         leadership.here.then_some(leadership.term)
@@ -313,19 +319,19 @@ impl Service for Group {
                     self.lateness.lock().arrived(first.log_id.index, request.leader_commit.map(|id| id.index), tokio::time::Instant::now());
                 }
                 let response = self.raft.append_entries(request).await.map_err(stopped)?;
-                if !matches!(response, AppendResponse::HigherVote(_)) {
+                if !matches!(response, Err(AppendError::HigherVote(_))) {
                     self.parking.heard_leader();
                 }
                 encode::write_append_response(&mut w, &response);
             }
             Operation::Vote => {
-                let request = encode::read_vote_request(body).map_err(malformed)?;
+                let request = encode::read_vote_request(body, self.vote()).map_err(malformed)?;
                 self.wake("election");
                 let _voting = self.voting.lock().await;
                 encode::write_vote_response(&mut w, &self.raft.vote(request).await.map_err(stopped)?);
             }
             Operation::PreVote => {
-                let request = encode::read_vote_request(body).map_err(malformed)?;
+                let request = encode::read_vote_request(body, self.vote()).map_err(malformed)?;
                 if let Some(group) = self.this() {
                     election::check_candidate(&group, from, request.vote);
                 }

@@ -363,7 +363,7 @@ fn config(id: &GroupId) -> Arc<Config> {
         state_machine_channel_size: Some(RAFT_QUEUE),
         // Raft allocates 144 KiB for these statistics, although they are compiled out.
         log_stage_capacity: Some(1),
-        backoff: "50ms 100ms 200ms ..1000ms".to_owned(),
+        backoff: Some("50ms 100ms 200ms ..1000ms".to_owned()),
         ..Config::default()
     };
     Arc::new(config.validate().expect("the constants satisfy Raft's inequalities"))

@@ -2,7 +2,6 @@
 
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -10,7 +9,7 @@ use futures::{Stream, StreamExt, stream};
 use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
-use openraft::raft::{SnapshotResponse, StreamAppendResult};
+use openraft::raft::SnapshotResponse;
 use wheelhouse_base::{ClusterId, HostName, ReplicaId};
 use wheelhouse_rocks::codec::{DecodeError, Writer};
 
@@ -23,6 +22,7 @@ use crate::raft_types::{
     AppendRequest, AppendResponse, Peer, SnapshotOf, TransferRequest, TransferResponse, TypeConfig, Vote, VoteRequest, VoteResponse,
 };
 use crate::snapshot;
+use crate::timing::HEARTBEAT_MILLIS;
 
 /// Appends of one group to one follower that wait for their answers at most. A link of 10 ms and a sync of 1 ms stay busy with far fewer.
 const PIPELINE: usize = 64;
@@ -45,7 +45,12 @@ impl RaftNetworkFactory<TypeConfig> for Network {
 
     async fn new_client(&mut self, target: u64, node: &Peer) -> Link {
         let route = Route { cluster: self.cluster.clone(), from: self.replica, to: ReplicaId(target) };
-        Link { peers: self.peers.clone(), host: node.host.clone(), route, parking: self.parking.clone(), log: self.log.clone() }
+        Link { peers: self.peers.clone(), host: node.host.clone(), route, parking: self.parking.clone(), log: self.log.clone(), timeout: APPEND_TIMEOUT }
+    }
+
+    async fn new_heartbeat_client(&mut self, target: u64, node: &Peer) -> Link {
+        // Raft sends the next heartbeat only when this one has ended.
+        Link { timeout: Duration::from_millis(HEARTBEAT_MILLIS), ..self.new_client(target, node).await }
     }
 }
 
@@ -56,30 +61,19 @@ pub struct Link {
     route: Route,
     parking: Arc<Parking>,
     log: Log,
-}
-
-/// Whether Raft is still to get the response to an append.
-///
-/// openraft matches responses by their last log id, so it would count a late one for a following
-/// empty append too. A read that began between the two would then pass on an acknowledgement older
-/// than itself. So the empty append's response replaces the earlier one.
-#[derive(Clone, Default)]
-struct Awaited {
-    is_taken: Arc<AtomicBool>,
-}
-
-impl Awaited {
-    /// True for the first caller.
-    fn take(&self) -> bool {
-        !self.is_taken.swap(true, Ordering::Relaxed)
-    }
+    /// For the response to an append.
+    timeout: Duration,
 }
 
 type RpcError = RPCError<TypeConfig>;
+type Responses<'s> = BoxStream<'s, Result<AppendResponse, RpcError>>;
 
 impl Link {
-    fn append(&self, request: &AppendRequest, timeout: Duration) -> impl Future<Output = Result<Bytes, RpcError>> + Send + use<> {
-        self.call(self.append_operation(), &|w| encode::write_append_request(w, request), timeout)
+    fn append(&self, request: &AppendRequest) -> impl Future<Output = Result<AppendResponse, RpcError>> + Send + use<> {
+        let prev = request.prev_log_id;
+        let last = request.entries.last().map(|entry| entry.log_id).or(prev);
+        let answer = self.call(self.append_operation(), &|w| encode::write_append_request(w, request), self.timeout);
+        async move { encode::read_append_response(answer.await?, prev, last).map_err(malformed) }
     }
 
     /// Sends an append that only advances the commit index, and returns whether it was queued.
@@ -124,58 +118,28 @@ fn malformed(error: DecodeError) -> RpcError {
 impl RaftNetworkV2<TypeConfig> for Link {
     type SnapshotData = SnapshotData;
 
-    async fn append_entries(&mut self, rpc: AppendRequest, option: RPCOption) -> Result<AppendResponse, RpcError> {
-        let answer = self.append(&rpc, option.hard_ttl()).await?;
-        encode::read_append_response(answer).map_err(malformed)
+    async fn append_entries(&mut self, rpc: AppendRequest, _option: RPCOption) -> Result<AppendResponse, RpcError> {
+        self.append(&rpc).await
     }
 
-    fn stream_append<'s, S>(
-        &'s mut self,
-        input: S,
-        _option: RPCOption,
-    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<StreamAppendResult<TypeConfig>, RpcError>>, RpcError>>
+    fn stream_append<'s, S>(&'s mut self, input: S, _option: RPCOption) -> BoxFuture<'s, Result<Responses<'s>, RpcError>>
     where
         S: Stream<Item = AppendRequest> + Send + Unpin + 'static,
     {
         let link = &*self;
-        let mut previous: Option<Awaited> = None;
-        let input = input.filter_map(move |request| {
-            if request.entries.is_empty()
-                && let Some(previous) = &previous
-            {
-                let replaces_response = previous.take();
-                if !replaces_response && link.announce_commit(&request) {
-                    return std::future::ready(None);
-                }
-            }
-            std::future::ready(Some((request, previous.insert(Awaited::default()).clone())))
-        });
         // Sending happens when a request is taken from the input, so requests leave in order; answers are waited for in that order too.
-        let answers = input.map(move |(request, awaited)| {
-            let prev = request.prev_log_id;
-            let last = request.entries.last().map(|entry| entry.log_id).or(prev);
-            let answer = link.append(&request, APPEND_TIMEOUT);
-            async move {
-                let answer = encode::read_append_response(answer.await?).map_err(malformed)?;
-                if answer.is_conflict() && prev.is_none() {
-                    return Err(malformed(DecodeError::Invalid("conflict reported at the start of the log")));
-                }
-                let partial = matches!(&answer, openraft::raft::AppendEntriesResponse::PartialSuccess(upto) if *upto != last);
-                Ok((answer.into_stream_result(prev, last), partial, awaited))
-            }
+        let answers = input.enumerate().filter_map(move |(number, request)| {
+            let is_announced = number > 0 && request.entries.is_empty() && link.announce_commit(&request);
+            std::future::ready((!is_announced).then(|| link.append(&request)))
         });
         // The first request goes alone. Until Raft has seen a success, it sleeps out its backoff before each one, and the follower would lag that long.
         let answers = stream::once(answers.into_future()).flat_map(|(first, rest)| stream::iter(first).buffered(1).chain(rest.buffered(PIPELINE)));
         // The first answer that is not a plain success ends the stream; what was sent behind it is answered with conflicts that nobody needs.
         let answers = answers.scan(false, |ended, answer| {
-            if *ended {
-                return std::future::ready(None);
-            }
-            *ended = !matches!(&answer, Ok((Ok(_), false, _)));
-            let is_wanted = *ended || answer.as_ref().is_ok_and(|(_, _, awaited)| Awaited::take(awaited));
-            std::future::ready(Some(is_wanted.then(|| answer.map(|(result, _, _)| result))))
+            let has_ended = std::mem::replace(ended, !matches!(&answer, Ok(Ok(_))));
+            std::future::ready((!has_ended).then_some(answer))
         });
-        let answers: BoxStream<'s, _> = Box::pin(answers.filter_map(std::future::ready));
+        let answers: Responses<'s> = Box::pin(answers);
         Box::pin(std::future::ready(Ok(answers)))
     }
 

@@ -166,6 +166,14 @@ impl Parking {
         true
     }
 
+    /// Runs `then` with parking kept out, unless this replica is parked.
+    pub fn if_awake(&self, then: impl FnOnce()) {
+        let state = self.state.lock();
+        if state.rest.is_none() {
+            then();
+        }
+    }
+
     /// Whether no quorum has acknowledged this leader since it woke.
     pub fn is_stale(&self) -> bool {
         self.state.lock().stale

@@ -41,6 +41,9 @@ pub(crate) const BEAT: u8 = 3;
 /// The call id of a request that needs no response. Older builds send one, which is dropped.
 const ONE_WAY: u64 = u64::MAX;
 
+/// Call ids start anywhere in here, so that a process does not take a response that was meant for its predecessor. Older builds start at 1.
+const FIRST_CALL: std::ops::Range<u64> = 1 << 32..1 << 48;
+
 /// Requests of one host that are being handled at most; more wait.
 const RUNNING_REQUESTS: usize = 4096;
 /// Requests of one host that wait at most; more are refused, which their callers know as not done.
@@ -189,7 +192,7 @@ impl Peers {
         let peers = Arc::new_cyclic(|this| Self {
             transport: transport.clone(),
             tasks,
-            next_call: AtomicU64::new(1),
+            next_call: AtomicU64::new(rand::random_range(FIRST_CALL)),
             waiting: Mutex::default(),
             services: RwLock::default(),
             inboxes: Mutex::default(),

@@ -58,12 +58,7 @@ impl AsyncRuntime for Runtime {
     }
 
     fn sleep_until(deadline: Self::Instant) -> Self::Sleep {
-        static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
-        // A simulation must not depend on the time at which its process started.
-        if SEED.get().is_some() {
-            return TokioRuntime::sleep_until(deadline);
-        }
-        TokioRuntime::sleep_until(coalesce(deadline, Instant::now(), *ORIGIN))
+        TokioRuntime::sleep_until(deadline)
     }
 
     fn timeout<R, F: Future<Output = R> + OptionalSend>(duration: Duration, future: F) -> Self::Timeout<R, F> {
@@ -71,7 +66,13 @@ impl AsyncRuntime for Runtime {
     }
 
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(deadline: Self::Instant, future: F) -> Self::Timeout<R, F> {
-        TokioRuntime::timeout_at(deadline, future)
+        static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
+        // A simulation must not depend on the time at which its process started.
+        if SEED.get().is_some() {
+            return TokioRuntime::timeout_at(deadline, future);
+        }
+        // Raft waits here for its next heartbeat and its election timeout.
+        TokioRuntime::timeout_at(coalesce(deadline, Instant::now(), *ORIGIN), future)
     }
 
     fn is_panic(error: &Self::JoinError) -> bool {
@@ -104,7 +105,7 @@ impl AsyncRuntime for Runtime {
 /// Moves a tick to the next multiple of [`TICK_SLACK`] after `origin`. Waking a thread costs more
 /// than a tick, and heartbeats that leave together share a packet.
 ///
-/// A near deadline stays exact: Raft also sleeps for a microsecond between two syncs.
+/// A near deadline stays exact.
 fn coalesce(deadline: Instant, now: Instant, origin: Instant) -> Instant {
     if deadline < now + TICK_SLACK / 2 {
         return deadline;

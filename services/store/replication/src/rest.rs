@@ -22,7 +22,7 @@ use crate::group::{Group, Leader};
 use crate::liveness;
 use crate::maintain;
 use crate::parking::Rest;
-use crate::peers::Operation;
+use crate::peers::{CallError, Operation};
 use crate::raft_types::{Vote, VoteResponse};
 use crate::read_index;
 use crate::timing::ELECTION_MILLIS;
@@ -50,20 +50,19 @@ impl Group {
     /// Ends the rest, if this replica is parked; answers whether it was.
     pub fn wake(&self, why: &'static str) -> bool {
         let woke = self.parking.wake(|| {
-            // The lease has run out long ago. Members that wake together would all stand in the same moment and none would win.
-            self.raft.runtime_config().elect(false);
             self.raft.runtime_config().tick(true);
             self.agenda.now(&self.id);
         });
         if woke {
             tracing::debug!(group = %self.id, why, "left hibernation");
             self.peers.metrics.woke();
-            let raft = self.raft.clone();
+            // The lease has run out long ago. Members that wake together would all stand in the same moment and none would win.
+            let (raft, parking) = (self.raft.clone(), self.parking.clone());
             let spread = election::random(ELECT_AFTER_MILLIS.1);
             let mut stop = self.tasks.stop_signal();
             self.tasks.spawn("elect-again", async move {
                 stop.or(tokio::time::sleep(Duration::from_millis(ELECT_AFTER_MILLIS.0 + spread))).await;
-                raft.runtime_config().elect(true);
+                parking.if_awake(|| raft.runtime_config().elect(true));
             });
         }
         woke
@@ -208,6 +207,7 @@ impl Group {
         // Whoever parks has just agreed with the others; nobody looks any more.
         self.lapsed.send_if_modified(std::mem::take);
         self.raft.runtime_config().tick(false);
+        self.raft.runtime_config().elect(false);
         self.flush_state();
         self.log.forget_cache();
         self.agenda.at(&self.id, maintain::next_deadline(self));
@@ -289,12 +289,9 @@ impl Group {
         let Some((host, _)) = rest.at.clone() else { return };
         let group = self.clone();
         self.tasks.spawn("confirm", async move {
-            let mut body = Writer::default();
-            encode::write_vote(&mut body, &rest.vote);
-            let answer = group.peers.call(&host, &group.route(rest.leader), Operation::Wake, &body.0, CONFIRM_TIMEOUT).await;
-            let evidence = match answer.map(|answer| Reader::new(answer).bool()) {
-                Ok(Ok(true)) => return,
-                Ok(_) => Evidence::Loss,
+            let evidence = match group.still_leads(&host, rest.leader, rest.vote, CONFIRM_TIMEOUT).await {
+                Ok(true) => return,
+                Ok(false) => Evidence::Loss,
                 // The failure detector's verdict has started the election.
                 Err(_) if !group.is_carried(&rest) => return,
                 Err(_) => Evidence::Unconfirmed,
@@ -302,6 +299,14 @@ impl Group {
             group.wake("leader did not confirm its leadership");
             election::leader_is_gone(&group, &host, Some(rest.leader), evidence);
         });
+    }
+
+    /// Asks `leader` whether it still leads under `vote`. If it is parked, it parks this replica too.
+    pub async fn still_leads(&self, host: &HostName, leader: ReplicaId, vote: Vote, timeout: Duration) -> Result<bool, CallError> {
+        let mut body = Writer::default();
+        encode::write_vote(&mut body, &vote);
+        let answer = self.peers.call(host, &self.route(leader), Operation::Wake, &body.0, timeout).await?;
+        Ok(Reader::new(answer).bool() == Ok(true))
     }
 
     /// The leader's answer to a member that would know whether it still leads. It goes through Raft, so that a Raft that hangs answers nothing.

@@ -5,16 +5,16 @@
 
 use std::time::Duration;
 
-/// Interval of a leader's heartbeats. openraft also discards a heartbeat response that takes longer.
+/// Interval of a leader's heartbeats. A heartbeat response that takes longer is discarded.
 ///
 /// Must stay below 700 ms, the lease of followers on older builds, so that both work together during an upgrade.
 pub const HEARTBEAT_MILLIS: u64 = 500;
 
-/// How late a tick may fire, so that a host's groups tick together. openraft ticks five times for
-/// each heartbeat, so two heartbeats are at most 650 ms apart.
+/// How late a tick may fire, so that a host's groups tick together. Two heartbeats are then about
+/// 550 ms apart.
 pub const TICK_SLACK: Duration = Duration::from_millis(50);
 
-/// Range of the election timeout. openraft also discards a vote that takes longer than the minimum, disk sync included.
+/// Range of the election timeout. A vote is discarded if it takes longer than the minimum, disk sync included.
 pub const ELECTION_MILLIS: (u64, u64) = (1500, 2500);
 
 /// How long a voter that heard its leader refuses pre-votes, and a leader that woke, until its quorum's acknowledgements do. Raft's own lease is as
