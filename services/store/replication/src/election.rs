@@ -99,13 +99,10 @@ pub fn check_candidate(group: &Arc<Group>, candidate: ReplicaId, proposed: Vote)
 
 /// Campaigns until a replica that has just started hears a leader, so that new and restarted groups do not wait for the election timeout.
 pub async fn after_start(group: Arc<Group>) {
-    let mut stop = group.tasks.stop_signal();
     for _ in 0..START_TRIES {
         let Some(before) = synced_vote(&group).await else { return };
         let pause = Duration::from_millis(START_PAUSE_MILLIS.0 + random(START_PAUSE_MILLIS.1));
-        if stop.or(tokio::time::sleep(pause)).await.is_none() {
-            return;
-        }
+        tokio::time::sleep(pause).await;
         let Some(now) = synced_vote(&group).await else { return };
         if group.leader() == Leader::Here || group.parking.hears_leader() || group.parking.is_parked() {
             return;
@@ -234,7 +231,7 @@ impl Succession {
 
 /// This replica's vote, after any sync of it that is under way: Raft handles no request meanwhile. `None` if Raft has stopped.
 async fn synced_vote(group: &Group) -> Option<Vote> {
-    group.raft.with_raft_state(|state| *state.vote_ref()).await.ok()
+    group.read_raft_state(|state| *state.vote_ref()).await
 }
 
 /// Below `bound`, from the runtime, whose randomness a simulation can fix.

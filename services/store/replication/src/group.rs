@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use openraft::RaftState;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::errors::RaftError;
 use openraft::raft::AppendError;
@@ -33,7 +34,7 @@ use crate::pacing::Pacing;
 use crate::parking::Parking;
 use crate::peers::{Operation, Peers, Refused, Route, Service};
 use crate::propose::{self, Pending};
-use crate::raft_types::{Raft, SnapshotOf, Vote};
+use crate::raft_types::{Raft, SnapshotOf, TypeConfig, Vote};
 use crate::read_index;
 use crate::snapshot::{Answer, Incoming, ReceiveError};
 use crate::space::Quota;
@@ -161,7 +162,8 @@ impl Group {
             self.leadership.send_replace(Leadership::default());
             self.machine.hub().stop();
             self.forwarder.close();
-            if let Err(error) = self.raft.shutdown().await {
+            // Tasks and peers' requests get their signal first: Raft logs an error for each call that its end interrupts.
+            if let ((), Err(error)) = futures::future::join(self.tasks.stop(STOP_GRACE), self.raft.shutdown()).await {
                 tracing::warn!(group = %self.id, %error, "Raft did not stop cleanly");
             }
             self.tasks.stop(STOP_GRACE).await;
@@ -213,6 +215,15 @@ impl Group {
     /// This replica's vote as Raft last published it.
     pub fn vote(&self) -> Vote {
         self.raft.server_metrics().borrow_watched().vote
+    }
+
+    /// Reads Raft's state in turn with its other work. `None` if Raft has stopped.
+    ///
+    /// Raft's own `with_raft_state` logs an error if its caller gives up.
+    pub async fn read_raft_state<T: Send + 'static>(&self, read: impl FnOnce(&RaftState<TypeConfig>) -> T + Send + 'static) -> Option<T> {
+        let (tx, rx) = oneshot::channel();
+        self.raft.external_request(|state| drop(tx.send(read(state)))).await.ok()?;
+        rx.await.ok()
     }
 
     pub fn leads(&self) -> Option<Term> {
@@ -299,6 +310,10 @@ impl Group {
 
 #[async_trait]
 impl Service for Group {
+    fn stop_signal(&self) -> wheelhouse_runtime::Stop {
+        self.tasks.stop_signal()
+    }
+
     async fn handle(&self, from: ReplicaId, operation: Operation, body: Bytes) -> Result<Bytes, Refused> {
         let malformed = |error: wheelhouse_rocks::codec::DecodeError| {
             tracing::warn!(group = %self.id, ?operation, %error, "failed to decode a peer request");
@@ -377,7 +392,7 @@ impl Group {
     }
 }
 
-fn stopped<E>(_: RaftError<crate::raft_types::TypeConfig, E>) -> Refused {
+fn stopped<E>(_: RaftError<TypeConfig, E>) -> Refused {
     Refused::Stopped
 }
 

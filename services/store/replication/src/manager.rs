@@ -204,7 +204,7 @@ impl GroupManager {
                     }
                 }
             }
-            group.tasks.spawn("first-election", election::after_start(group.clone()));
+            group.tasks.spawn_until_stopped("first-election", election::after_start(group.clone()));
             self.groups.lock().insert(id, group.clone());
             self.peers.members_changed.store(true, Ordering::Relaxed);
             Ok(ReplicatedStore { group })

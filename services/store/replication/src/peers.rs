@@ -121,6 +121,9 @@ pub enum CallError {
 /// Handles the requests for one replica.
 #[async_trait]
 pub trait Service: Send + Sync + 'static {
+    /// Resolves when the replica begins to stop.
+    fn stop_signal(&self) -> wheelhouse_runtime::Stop;
+
     async fn handle(&self, from: ReplicaId, operation: Operation, body: Bytes) -> Result<Bytes, Refused>;
 }
 
@@ -410,7 +413,14 @@ async fn handle(peers: Weak<Peers>, host: HostName, request: Request) {
     let service = peers.services.read().get(&group).cloned();
     let answer = match service {
         None => Err(Refused::NoSuchReplica),
-        Some(service) => service.handle(request.route.from, request.operation, request.body).await,
+        Some(service) => {
+            let handling = service.handle(request.route.from, request.operation, request.body);
+            match request.operation {
+                // A refusal would say that the command was not proposed.
+                Operation::Propose => handling.await,
+                _ => service.stop_signal().or(handling).await.unwrap_or(Err(Refused::Stopped)),
+            }
+        }
     };
     peers.answer(&host, request.call, answer);
 }

@@ -86,7 +86,7 @@ fn is_quorum(pair: [u64; 2], configurations: &[BTreeSet<u64>]) -> bool {
 }
 
 async fn with_state<T: Send + 'static>(group: &Group, read: impl FnOnce(&RaftState<TypeConfig>) -> T + Send + 'static) -> Option<T> {
-    tokio::time::timeout(STATE_TIMEOUT, group.raft.with_raft_state(read)).await.ok()?.ok()
+    tokio::time::timeout(STATE_TIMEOUT, group.read_raft_state(read)).await.ok()?
 }
 
 async fn round(group: &Arc<Group>, waiting: Vec<Waiting>) {

@@ -316,7 +316,7 @@ impl Group {
             group.park_again();
         }
         let id = self.id.replica.0;
-        let leads = self.raft.with_raft_state(move |state| *state.vote_ref() == vote && vote.committed && vote.leader_id.voted_for == id);
+        let leads = self.read_raft_state(move |state| *state.vote_ref() == vote && vote.committed && vote.leader_id.voted_for == id);
         Ok(leads.await.unwrap_or(false) && self.machine.fault().borrow().is_none())
     }
 }

@@ -8,6 +8,7 @@ mod bulk;
 mod catch_up;
 mod limits;
 mod recovery;
+mod stopping;
 mod unloading;
 
 use std::sync::Arc;
