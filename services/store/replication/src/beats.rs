@@ -108,6 +108,7 @@ pub async fn run(peers: Weak<Peers>, mut stop: wheelhouse_runtime::Stop) {
             (detector.look(Instant::now()), detector.hosts())
         };
         peers.judge(verdicts);
+        peers.fragments.lock().drop_abandoned(Instant::now());
         hosts.iter().for_each(|host| peers.beat(host));
     }
 }

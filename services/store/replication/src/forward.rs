@@ -23,7 +23,7 @@ use crate::group::Group;
 use crate::outcome::{self, ProposeError};
 use crate::peers::{CallError, Operation, Peers, Route};
 use crate::propose;
-use crate::store::WRITE_DEADLINE;
+use crate::store::write_deadline;
 use crate::transport::MAX_FRAME_BYTES;
 
 /// Lingers for less time than the leader does, so that a batch is in time for the next entry. Batches in flight are not limited: those that a
@@ -47,7 +47,7 @@ impl Group {
             Outcome::Txn(outcome) => outcome,
             refused => return Ok(refused),
         };
-        let applied = self.machine.hub().wait_for(outcome.revision, WRITE_DEADLINE).await;
+        let applied = self.machine.hub().wait_for(outcome.revision, write_deadline(propose::size(command))).await;
         let filled = applied.ok().and_then(|state| blocking(|| state.fill_outcome(txn, outcome)).ok());
         filled.map(Outcome::Txn).ok_or(ProposeError::Failed(CommitError::Unknown("this replica cannot read the records of the response")))
     }
@@ -109,11 +109,17 @@ impl Forward {
     /// Sends the command now. The future delivers the response.
     fn send(self, peers: &Peers, id: &GroupId) -> impl Future<Output = ()> + use<> {
         let route = Route { cluster: id.cluster.clone(), from: id.replica, to: self.leader };
-        let call = peers.call(&self.host, &route, Operation::Propose, &self.body, WRITE_DEADLINE);
-        let response = self.response;
+        let call = peers.call(&self.host, &route, Operation::Propose, &self.body, write_deadline(self.body.len()));
+        let mut response = self.response;
         async move {
             let unknown = |why| Err(ProposeError::Failed(CommitError::Unknown(why)));
-            let outcome = match call.await {
+            let answer = tokio::select! {
+                biased;
+                answer = call => answer,
+                // Takes a large command out of the link's queue.
+                () = response.closed() => return,
+            };
+            let outcome = match answer {
                 Ok(answer) => outcome::decode_answer(answer).unwrap_or_else(|_| unknown("failed to decode the leader's response")),
                 Err(CallError::NotDone(_)) => Err(ProposeError::NotLeader),
                 Err(CallError::Unknown(why)) => unknown(why),

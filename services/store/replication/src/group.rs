@@ -26,6 +26,7 @@ use crate::encode;
 use crate::format::FormatLevel;
 use crate::forward::{self, Forwarder};
 use crate::hold::Hold;
+use crate::lag::Lag;
 use crate::lateness::Lateness;
 use crate::log::Log;
 use crate::machine::{Machine, SnapshotData};
@@ -78,13 +79,15 @@ pub struct Group {
     pub trimming: AtomicBool,
     /// A task writes the state that the disk holds back.
     pub writing_behind: AtomicBool,
+    pub lag: parking_lot::Mutex<Lag>,
+    /// The verdict of `lag`.
+    pub far_behind: watch::Sender<bool>,
     pub lateness: parking_lot::Mutex<Lateness>,
     /// The last term in which this replica began a leadership transfer. Raft cannot cancel one: it serves nothing more in that term.
     pub transferred: parking_lot::Mutex<Option<Term>>,
     incoming: Mutex<Receiving>,
 }
 
-#[derive(Default)]
 struct Receiving {
     sessions: u64,
     current: Option<Incoming>,
@@ -136,9 +139,11 @@ impl Group {
             changing: Mutex::default(),
             trimming: AtomicBool::new(false),
             writing_behind: AtomicBool::new(false),
+            lag: parking_lot::Mutex::default(),
+            far_behind: watch::Sender::new(false),
             lateness: parking_lot::Mutex::default(),
             transferred: parking_lot::Mutex::default(),
-            incoming: Mutex::default(),
+            incoming: Mutex::new(Receiving { sessions: crate::snapshot::first_session(), current: None }),
         });
         (group, Queues { proposals: proposed, reads: asked })
     }
@@ -224,6 +229,13 @@ impl Group {
         let (tx, rx) = oneshot::channel();
         self.raft.external_request(|state| drop(tx.send(read(state)))).await.ok()?;
         rx.await.ok()
+    }
+
+    /// Updates [`far_behind`](Self::far_behind).
+    pub fn check_lag(&self) {
+        let applied = self.machine.applied().map(|id| id.index);
+        let is_far = self.lag.lock().is_far(applied, tokio::time::Instant::now());
+        self.far_behind.send_if_modified(|was_far| std::mem::replace(was_far, is_far) != is_far);
     }
 
     pub fn leads(&self) -> Option<Term> {
@@ -326,6 +338,7 @@ impl Service for Group {
                 if operation == Operation::Append || !request.entries.is_empty() {
                     self.wake("the leader is awake");
                 }
+                self.lag.lock().heard(request.leader_commit.map(|id| id.index));
                 // Heartbeats pass, so the replica stays a follower. The leader sends the entries again.
                 if !request.entries.is_empty() && self.has_disk_backlog() {
                     return Err(Refused::Overloaded);

@@ -16,6 +16,7 @@ mod agenda;
 mod batcher;
 mod beats;
 mod blocking;
+mod bulk;
 #[cfg(test)]
 mod compatibility;
 mod election;
@@ -25,7 +26,9 @@ mod forward;
 mod group;
 mod hand_over;
 mod hold;
+mod lag;
 mod lateness;
+mod link_metrics;
 mod liveness;
 mod log;
 mod machine;

@@ -30,7 +30,7 @@ const CACHED_OPENED_BYTES: usize = 4 << 20;
 /// How many applied entries stay cached, so that a new leader can send them without a disk read.
 const SPARE_ENTRIES: u64 = 64;
 
-/// One replication message's entries at most, so that a follower that catches up does not delay the heartbeats behind them.
+/// One replication message's entries at most. A broken link loses no more of a catch-up.
 const MESSAGE_BYTES: usize = 1 << 20;
 
 /// Looks without a new entry after which the cache is given back: 30 s at the usual interval.

@@ -95,6 +95,7 @@ pub async fn look(group: &Arc<Group>, limits: LogLimits, now: Timestamp) {
 }
 
 async fn look_awake(group: &Group, limits: LogLimits) {
+    group.check_lag();
     if !group.machine.postpone_flush() {
         group.flush_state();
     }

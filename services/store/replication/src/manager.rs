@@ -300,6 +300,11 @@ impl GroupManager {
         self.peers.metrics.all()
     }
 
+    /// Adds the state of the link to each peer to `metrics`. Pass new ones for each scrape, or the series of former peers stay.
+    pub fn report_links(&self, metrics: &Metrics) {
+        self.peers.report_links(metrics);
+    }
+
     /// Asks the leaders of this host's groups to refuse growth in those that store at least `bytes`. `None` ends that.
     pub fn set_memory_ceiling(&self, bytes: Option<u64>) {
         self.peers.memory_ceiling.store(bytes.unwrap_or(u64::MAX), Ordering::Relaxed);

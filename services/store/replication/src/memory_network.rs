@@ -28,6 +28,8 @@ struct Wires {
     unacknowledged: HashMap<(HostName, HostName), Instant>,
     /// Until when each host's frames are held back.
     stalled: HashMap<HostName, Instant>,
+    /// The rate of the link to each slow host in bytes a second, and until when it is busy.
+    slow: HashMap<HostName, (u32, Instant)>,
     delay: Duration,
 }
 
@@ -45,6 +47,11 @@ impl MemoryNetwork {
     /// How long each frame takes from now on.
     pub fn set_delay(&self, delay: Duration) {
         self.0.lock().delay = delay;
+    }
+
+    /// Makes all frames to `host` share one link, behind an endless buffer.
+    pub fn limit_rate(&self, host: &HostName, bytes_per_second: u32) {
+        self.0.lock().slow.insert(host.clone(), (bytes_per_second.max(1), Instant::now()));
     }
 
     /// Loses every frame from `from` to `to`, in this direction only, until [`mend`](Self::mend).
@@ -138,13 +145,18 @@ impl PeerTransport for MemoryTransport {
             return Err(NotSent);
         }
         let due = {
-            let wires = self.network.0.lock();
+            let mut wires = self.network.0.lock();
             // A process that was killed still runs its tasks here, but its frames go nowhere.
             if !wires.receivers.contains_key(to) || !wires.receivers.contains_key(&self.host) {
                 return Err(NotSent);
             }
             let stalls = [&self.host, to].into_iter().filter_map(|host| wires.stalled.get(host).copied());
-            stalls.fold(Instant::now(), Instant::max) + wires.delay
+            let mut sent = stalls.fold(Instant::now(), Instant::max);
+            if let Some((rate, busy_until)) = wires.slow.get_mut(to) {
+                sent = sent.max(*busy_until) + Duration::from_secs(frame.len() as u64) / *rate;
+                *busy_until = sent;
+            }
+            sent + wires.delay
         };
         self.network.wire(&self.host, to).try_send((due, frame)).map_err(|_| NotSent)
     }

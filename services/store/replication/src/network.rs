@@ -5,14 +5,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::{Stream, StreamExt, stream};
+use futures::{FutureExt, Stream, StreamExt, stream};
 use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
 use openraft::raft::SnapshotResponse;
+use tokio::sync::Semaphore;
 use wheelhouse_base::{ClusterId, HostName, ReplicaId};
 use wheelhouse_rocks::codec::{DecodeError, Writer};
 
+use crate::bulk::{BULK_BYTES, Flow, Via};
 use crate::encode;
 use crate::log::Log;
 use crate::machine::SnapshotData;
@@ -30,6 +32,15 @@ const PIPELINE: usize = 64;
 /// An append that is not answered within this time is sent again. Longer than any sane sync, shorter than an operator's patience.
 const APPEND_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// The same for bulk, from its arrival. It has longer, because sending it again is expensive.
+const BULK_APPEND_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Bytes of the appends in the [`PIPELINE`] at most. A larger append goes alone.
+const PIPELINE_BYTES: usize = 4 << 20;
+
+/// Entries that are committed already are bulk from this size on: only one follower waits for them, and all groups of a host catch up at once.
+const CATCH_UP_BYTES: usize = 4 << 10;
+
 /// Reaches the other members of one group.
 #[derive(Clone)]
 pub struct Network {
@@ -45,7 +56,8 @@ impl RaftNetworkFactory<TypeConfig> for Network {
 
     async fn new_client(&mut self, target: u64, node: &Peer) -> Link {
         let route = Route { cluster: self.cluster.clone(), from: self.replica, to: ReplicaId(target) };
-        Link { peers: self.peers.clone(), host: node.host.clone(), route, parking: self.parking.clone(), log: self.log.clone(), timeout: APPEND_TIMEOUT }
+        let Self { peers, parking, log, .. } = self.clone();
+        Link { peers, host: node.host.clone(), route, parking, log, timeout: APPEND_TIMEOUT }
     }
 
     async fn new_heartbeat_client(&mut self, target: u64, node: &Peer) -> Link {
@@ -69,21 +81,24 @@ type RpcError = RPCError<TypeConfig>;
 type Responses<'s> = BoxStream<'s, Result<AppendResponse, RpcError>>;
 
 impl Link {
-    fn append(&self, request: &AppendRequest) -> impl Future<Output = Result<AppendResponse, RpcError>> + Send + use<> {
+    fn append(&self, request: &AppendRequest, via: Via<'_>) -> impl Future<Output = Result<AppendResponse, RpcError>> + Send + use<> {
         let prev = request.prev_log_id;
         let last = request.entries.last().map(|entry| entry.log_id).or(prev);
-        let answer = self.call(self.append_operation(), &|w| encode::write_append_request(w, request), self.timeout);
-        async move { encode::read_append_response(answer.await?, prev, last).map_err(malformed) }
+        let mut w = Writer::default();
+        encode::write_append_request(&mut w, request);
+        let timeout = if matches!(via, Via::Direct) { self.timeout } else { BULK_APPEND_TIMEOUT };
+        let answer = self.peers.call_via(via, &self.host, &self.route, self.append_operation(), &w.0, timeout);
+        async move { encode::read_append_response(answer.await.map_err(call_failed)?, prev, last).map_err(malformed) }
     }
 
     /// Sends an append that only advances the commit index, and returns whether it was queued.
     ///
     /// Its response would repeat the previous append's, so Raft gets none and counts nothing as
     /// acknowledged. If it is lost, the next append or heartbeat has the index too.
-    fn announce_commit(&self, request: &AppendRequest) -> bool {
+    fn announce_commit(&self, request: &AppendRequest, via: Via<'_>) -> bool {
         let mut w = Writer::default();
         encode::write_append_request(&mut w, request);
-        self.peers.notify(&self.host, &self.route, self.append_operation(), &w.0).is_ok()
+        self.peers.notify(via, &self.host, &self.route, self.append_operation(), &w.0).is_ok()
     }
 
     fn append_operation(&self) -> Operation {
@@ -104,6 +119,17 @@ impl Link {
     }
 }
 
+fn entry_bytes(request: &AppendRequest) -> usize {
+    request.entries.iter().map(encode::entry_size).sum()
+}
+
+/// Whether an append yields to small frames. `unanswered` bytes of its stream are ahead of it.
+fn is_bulk(request: &AppendRequest, unanswered: usize) -> bool {
+    let Some(first) = request.entries.first() else { return false };
+    let limit = if Some(first.log_id) <= request.leader_commit { CATCH_UP_BYTES } else { BULK_BYTES };
+    entry_bytes(request) > limit || unanswered > 2 * BULK_BYTES
+}
+
 fn call_failed(error: CallError) -> RpcError {
     match error {
         CallError::NotDone(_) => RPCError::Unreachable(Unreachable::new(&error)),
@@ -119,7 +145,7 @@ impl RaftNetworkV2<TypeConfig> for Link {
     type SnapshotData = SnapshotData;
 
     async fn append_entries(&mut self, rpc: AppendRequest, _option: RPCOption) -> Result<AppendResponse, RpcError> {
-        self.append(&rpc).await
+        self.append(&rpc, Via::for_size(entry_bytes(&rpc))).await
     }
 
     fn stream_append<'s, S>(&'s mut self, input: S, _option: RPCOption) -> BoxFuture<'s, Result<Responses<'s>, RpcError>>
@@ -127,10 +153,20 @@ impl RaftNetworkV2<TypeConfig> for Link {
         S: Stream<Item = AppendRequest> + Send + Unpin + 'static,
     {
         let link = &*self;
+        let (flow, room) = (Flow::default(), Arc::new(Semaphore::new(PIPELINE_BYTES)));
+        let input = Box::pin(input.then(move |request| {
+            let room = room.clone();
+            async move {
+                let bytes = entry_bytes(&request).min(PIPELINE_BYTES);
+                let permit = room.clone().acquire_many_owned(bytes as u32).await;
+                (request, permit, PIPELINE_BYTES - room.available_permits() - bytes)
+            }
+        }));
         // Sending happens when a request is taken from the input, so requests leave in order; answers are waited for in that order too.
-        let answers = input.enumerate().filter_map(move |(number, request)| {
-            let is_announced = number > 0 && request.entries.is_empty() && link.announce_commit(&request);
-            std::future::ready((!is_announced).then(|| link.append(&request)))
+        let answers = input.enumerate().filter_map(move |(number, (request, permit, unanswered))| {
+            let via = if flow.is_queued() || is_bulk(&request, unanswered) { Via::Bulk(Some(&flow)) } else { Via::Direct };
+            let is_announced = number > 0 && request.entries.is_empty() && link.announce_commit(&request, via);
+            std::future::ready((!is_announced).then(|| link.append(&request, via).inspect(move |_| drop(permit))))
         });
         // The first request goes alone. Until Raft has seen a success, it sleeps out its backoff before each one, and the follower would lag that long.
         let answers = stream::once(answers.into_future()).flat_map(|(first, rest)| stream::iter(first).buffered(1).chain(rest.buffered(PIPELINE)));

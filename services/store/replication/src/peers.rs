@@ -9,6 +9,8 @@
 //! One connection per pair of hosts carries the calls of all groups. Calls from one host are begun in the order in which they arrive and
 //! answered in any order, which is what pipelined appends need. A call tells its caller apart what certainly did not happen
 //! ([`CallError::NotDone`]) from what may have ([`CallError::Unknown`]).
+//!
+//! Small frames overtake [bulk](crate::bulk), unless they belong to the same flow.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -29,6 +31,7 @@ use wheelhouse_runtime::Tasks;
 
 use crate::advert::{self, Advert};
 use crate::beats::{self, Judged};
+use crate::bulk::{self, Delivery, Lanes, Reassembly, Via};
 use crate::liveness::{Beat, Detector};
 use crate::metrics::ConsensusMetrics;
 use crate::transport::{FrameReceiver, NotSent, PeerTransport};
@@ -43,6 +46,8 @@ const ONE_WAY: u64 = u64::MAX;
 
 /// Call ids start anywhere in here, so that a process does not take a response that was meant for its predecessor. Older builds start at 1.
 const FIRST_CALL: std::ops::Range<u64> = 1 << 32..1 << 48;
+
+pub(crate) const NO_SUCH_REPLICA: &str = "replica not found on the peer";
 
 /// Requests of one host that are being handled at most; more wait.
 const RUNNING_REQUESTS: usize = 4096;
@@ -148,7 +153,7 @@ impl Refused {
 
     fn text(code: u8) -> &'static str {
         match code {
-            1 => "replica not found on the peer",
+            1 => NO_SUCH_REPLICA,
             2 => "peer replica has stopped",
             3 => "peer failed to decode the request",
             _ => "peer is overloaded",
@@ -164,6 +169,10 @@ pub struct Peers {
     waiting: Mutex<BTreeMap<u64, Waiting>>,
     services: RwLock<HashMap<GroupId, Arc<dyn Service>>>,
     inboxes: Mutex<HashMap<HostName, mpsc::Sender<Request>>>,
+    pub(crate) lanes: Lanes,
+    pub(crate) fragments: Mutex<Reassembly>,
+    /// The latest ping to each host that is up.
+    pub(crate) round_trips: Mutex<Vec<(HostName, Duration)>>,
     pub(crate) detector: Mutex<Detector>,
     pub(crate) judged: OnceLock<Weak<dyn Judged>>,
     /// Some group's members may be others than when the detector was told last.
@@ -175,7 +184,7 @@ pub struct Peers {
     /// This host's own [`Advert::memory_ceiling`](crate::advert::Advert::memory_ceiling).
     pub memory_ceiling: AtomicU64,
     pub metrics: ConsensusMetrics,
-    this: Weak<Self>,
+    pub(crate) this: Weak<Self>,
 }
 
 struct Waiting {
@@ -199,6 +208,9 @@ impl Peers {
             waiting: Mutex::default(),
             services: RwLock::default(),
             inboxes: Mutex::default(),
+            lanes: Lanes::default(),
+            fragments: Mutex::default(),
+            round_trips: Mutex::default(),
             // No other process of this host has drawn the same.
             detector: Mutex::new(Detector::new(rand::random(), Instant::now())),
             judged: OnceLock::new(),
@@ -212,6 +224,7 @@ impl Peers {
         let receiver: Arc<dyn FrameReceiver> = peers.clone();
         transport.attach(Arc::downgrade(&receiver));
         peers.tasks.spawn("beats", beats::run(peers.this.clone(), peers.tasks.stop_signal()));
+        peers.tasks.spawn_until_stopped("pings", crate::link_metrics::run(peers.this.clone()));
         peers
     }
 
@@ -235,7 +248,7 @@ impl Peers {
         }
     }
 
-    /// Sends a request, at once and in the order of the calls; the future waits for its answer.
+    /// Sends a request, or queues it if it is large; the future waits for its answer.
     pub fn call(
         &self,
         host: &HostName,
@@ -244,29 +257,47 @@ impl Peers {
         body: &[u8],
         timeout: Duration,
     ) -> impl Future<Output = Result<Bytes, CallError>> + Send + use<> {
-        let call = self.next_call.fetch_add(1, Ordering::Relaxed);
+        self.call_via(Via::for_size(body.len()), host, route, operation, body, timeout)
+    }
+
+    /// Like [`call`](Self::call). For bulk, the timeout begins when the request has arrived, and dropping the future cancels what is unsent.
+    pub fn call_via(
+        &self,
+        via: Via<'_>,
+        host: &HostName,
+        route: &Route,
+        operation: Operation,
+        body: &[u8],
+        timeout: Duration,
+    ) -> impl Future<Output = Result<Bytes, CallError>> + Send + use<> {
+        let call = self.next_id();
         let frame = request_frame(call, route, operation, body);
         let (tx, rx) = oneshot::channel();
         // Waited for before it is sent: the answer may be quick.
         self.waiting.lock().insert(call, Waiting { host: host.clone(), answer: tx });
         let is_request = matches!(operation, Operation::Propose | Operation::ReadIndex);
+        let (caller, delivery) = matches!(via, Via::Bulk(_)).then(oneshot::channel).unzip();
         // Raft's own messages go on trying; a client's request is answered sooner by another replica.
-        let sent = if is_request && self.is_unresponsive(host) { Err(NotSent) } else { self.transport.send(host, frame) };
+        let sent = if is_request && self.is_unresponsive(host) { Err(NotSent) } else { self.send(host, frame, via, caller) };
         let forget = Forget { peers: self.this.clone(), call };
         async move {
             let _forget = forget;
             sent.map_err(|_| CallError::NotDone("peer is unreachable"))?;
-            match tokio::time::timeout(timeout, rx).await {
-                Ok(Ok(answer)) => answer,
-                Ok(Err(_)) => Err(CallError::Unknown("this host is stopping")),
-                Err(_) => Err(CallError::Unknown("timed out")),
+            tokio::select! {
+                biased;
+                answer = rx => answer.unwrap_or(Err(CallError::Unknown("this host is stopping"))),
+                error = give_up(delivery, timeout) => Err(error),
             }
         }
     }
 
+    pub(crate) fn next_id(&self) -> u64 {
+        self.next_call.fetch_add(1, Ordering::Relaxed)
+    }
+
     /// Sends a request in order with the calls, and asks for no response.
-    pub fn notify(&self, host: &HostName, route: &Route, operation: Operation, body: &[u8]) -> Result<(), NotSent> {
-        self.transport.send(host, request_frame(ONE_WAY, route, operation, body))
+    pub fn notify(&self, via: Via<'_>, host: &HostName, route: &Route, operation: Operation, body: &[u8]) -> Result<(), NotSent> {
+        self.send(host, request_frame(ONE_WAY, route, operation, body), via, None)
     }
 
     fn answer(&self, host: &HostName, call: u64, answer: Result<Bytes, Refused>) {
@@ -284,11 +315,13 @@ impl Peers {
             }
             Err(refused) => w.u8(refused.code()),
         }
+        let via = Via::for_size(w.len());
         // If the host is gone, so is whoever waits for it.
-        let _ = self.transport.send(host, w.finish());
+        let _ = self.send(host, w.finish(), via, None);
     }
 
-    fn read(&self, from: &HostName, frame: Bytes) -> Result<(), DecodeError> {
+    /// Handles a frame. If it is the last fragment of another, returns that one.
+    fn read(&self, from: &HostName, frame: Bytes) -> Result<Option<Bytes>, DecodeError> {
         let mut r = Reader::new(frame);
         match r.u8()? {
             VERSION => {}
@@ -301,6 +334,11 @@ impl Peers {
                 let cluster = cluster.ok_or(DecodeError::Invalid("invalid cluster ID in frame"))?;
                 let (to, sender) = (ReplicaId(r.u64()?), ReplicaId(r.u64()?));
                 let operation = Operation::from_code(r.u8()?)?;
+                if to == bulk::LINK {
+                    let added = self.fragments.lock().add(from, r.rest(), Instant::now());
+                    self.answer(from, call, added.as_ref().map(|_| Bytes::new()).map_err(|_| Refused::Malformed));
+                    return Ok(added.unwrap_or_default());
+                }
                 let request = Request { call, route: Route { cluster, from: sender, to }, operation, body: r.rest() };
                 if self.inbox(from).try_send(request).is_err() {
                     self.answer(from, call, Err(Refused::Overloaded));
@@ -324,7 +362,7 @@ impl Peers {
             }
             other => return Err(DecodeError::Unknown { what: "kind of frame", value: u64::from(other) }),
         }
-        Ok(())
+        Ok(None)
     }
 
     /// The queue of one host's requests; its first use starts the task that handles them.
@@ -342,7 +380,7 @@ impl Peers {
 
 impl FrameReceiver for Peers {
     fn received(&self, from: &HostName, frame: Bytes) {
-        if let Err(error) = self.read(from, frame) {
+        if let Err(error) = self.read(from, frame).and_then(|whole| whole.map_or(Ok(None), |whole| self.read(from, whole))) {
             tracing::warn!(host = %from, %error, "failed to decode a peer frame");
         }
     }
@@ -362,6 +400,17 @@ impl FrameReceiver for Peers {
         let verdicts = self.detector.lock().refused(host);
         self.judge(verdicts);
     }
+}
+
+/// Resolves when a call has waited for `timeout` since its request was delivered, or when the delivery fails.
+async fn give_up(delivery: Option<Delivery>, timeout: Duration) -> CallError {
+    if let Some(delivery) = delivery
+        && delivery.await.is_ok()
+    {
+        return CallError::NotDone("the transfer to the peer has stalled");
+    }
+    tokio::time::sleep(timeout).await;
+    CallError::Unknown("timed out")
 }
 
 fn request_frame(call: u64, route: &Route, operation: Operation, body: &[u8]) -> Bytes {

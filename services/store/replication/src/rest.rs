@@ -206,6 +206,7 @@ impl Group {
     fn lie_still(&self) {
         // Whoever parks has just agreed with the others; nobody looks any more.
         self.lapsed.send_if_modified(std::mem::take);
+        self.check_lag();
         self.raft.runtime_config().tick(false);
         self.raft.runtime_config().elect(false);
         self.flush_state();

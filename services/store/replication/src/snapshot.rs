@@ -10,6 +10,8 @@
 //!
 //! The sender holds an immutable root and encodes as it goes; neither side ever holds the state as one buffer. The retained history always
 //! goes along: a replica with less history than the others would answer a transaction that reads the past differently, and so differ from them.
+//!
+//! If the link breaks, the sender repeats the current part in the same session.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,19 +25,29 @@ use wheelhouse_rocks::codec::{DecodeError, Reader, Writer};
 use wheelhouse_rocks::{DiskError, Generation, GroupDisk, StateWrite};
 
 use crate::blocking::blocking;
+use crate::bulk::Via;
 use crate::encode;
 use crate::log::Log;
 use crate::peers::{CallError, Operation, Peers, Route};
 use crate::raft_types::{SnapshotMeta, Vote};
 
-/// One part's size, as of an append: large enough to keep a link busy, small enough that heartbeats on the same connection are not held up.
+/// One part's size, as of an append: large enough to keep a link busy, small enough to send again.
 const PART_BYTES: usize = 1 << 20;
 
-/// A part takes a write to disk at the receiver, without a sync.
+/// From its arrival, a part takes a write to disk at the receiver, without a sync.
 const PART_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The end takes building the state: seconds for millions of records.
 const END_TIMEOUT: Duration = Duration::from_secs(60);
+const END_TIMEOUT_PER_PART: Duration = Duration::from_millis(100);
+
+/// For how long a part that failed is repeated, and the pause before each try.
+const RESUME_TIMEOUT: Duration = Duration::from_secs(30);
+const RESUME_PAUSE: Duration = Duration::from_millis(200);
+
+/// A replica's session ids begin at random above this. Older builds count from 1 after each start, so a repeated part could end up in another
+/// leader's session there, and none is repeated.
+const RANDOM_SESSIONS: u64 = 1 << 32;
 
 const RECORD: u8 = 1;
 const BATCH: u8 = 2;
@@ -92,14 +104,24 @@ pub async fn send(
         }
     }
     part.send(peers, host, route).await?;
-    part.acknowledged().await?;
+    part.acknowledged(peers, host, route).await?;
+    let timeout = END_TIMEOUT + END_TIMEOUT_PER_PART.mul_f64(part.number as f64);
     let mut w = Writer::default();
     w.u64(session);
-    match read_answer(peers.call(host, route, Operation::SnapshotEnd, &w.0, END_TIMEOUT).await?)? {
+    match read_answer(peers.call(host, route, Operation::SnapshotEnd, &w.0, timeout).await?)? {
         Answer::Vote(vote) => Ok(vote),
         Answer::Failed(reason) => Err(SendError::Failed(reason)),
         Answer::Go(_) => Err(SendError::Answer(DecodeError::Invalid("final snapshot response lacks a vote"))),
     }
+}
+
+/// The id before a replica's first session.
+pub fn first_session() -> u64 {
+    RANDOM_SESSIONS + crate::election::random(RANDOM_SESSIONS << 16)
+}
+
+fn send_part(peers: &Peers, host: &HostName, route: &Route, part: &[u8]) -> BoxFuture<'static, Result<Bytes, CallError>> {
+    Box::pin(peers.call_via(Via::Bulk(None), host, route, Operation::SnapshotPart, part, PART_TIMEOUT))
 }
 
 struct Part {
@@ -108,7 +130,7 @@ struct Part {
     body: Writer,
     item: Vec<u8>,
     /// The previous part, which travels while this one is encoded. Only one does: a receiver may take concurrent parts out of order.
-    in_flight: Option<BoxFuture<'static, Result<Bytes, CallError>>>,
+    in_flight: Option<(Bytes, BoxFuture<'static, Result<Bytes, CallError>>)>,
 }
 
 impl Part {
@@ -132,14 +154,21 @@ impl Part {
         w.u64(self.number);
         w.0.append(&mut self.body.0);
         self.number += 1;
-        self.acknowledged().await?;
-        self.in_flight = Some(Box::pin(peers.call(host, route, Operation::SnapshotPart, &w.0, PART_TIMEOUT)));
+        self.acknowledged(peers, host, route).await?;
+        let answer = send_part(peers, host, route, &w.0);
+        self.in_flight = Some((w.finish(), answer));
         Ok(())
     }
 
-    async fn acknowledged(&mut self) -> Result<(), SendError> {
-        let Some(answer) = self.in_flight.take() else { return Ok(()) };
-        match read_answer(answer.await?)? {
+    async fn acknowledged(&mut self, peers: &Peers, host: &HostName, route: &Route) -> Result<(), SendError> {
+        let Some((part, answer)) = self.in_flight.take() else { return Ok(()) };
+        let mut answer = answer.await;
+        let give_up = tokio::time::Instant::now() + RESUME_TIMEOUT;
+        while answer.is_err() && self.session >= RANDOM_SESSIONS && tokio::time::Instant::now() < give_up {
+            tokio::time::sleep(RESUME_PAUSE).await;
+            answer = send_part(peers, host, route, &part).await;
+        }
+        match read_answer(answer?)? {
             Answer::Go(_) => Ok(()),
             Answer::Failed(reason) => Err(SendError::Failed(reason)),
             Answer::Vote(_) => Err(SendError::Answer(DecodeError::Invalid("unexpected vote before the end of the snapshot"))),
@@ -234,6 +263,8 @@ pub struct Incoming {
     staged: Staged,
     session: u64,
     next_part: u64,
+    /// The last part that the disk has.
+    stored_part: Option<u64>,
     pub vote: Vote,
     pub meta: SnapshotMeta,
     header: Header,
@@ -248,7 +279,8 @@ impl Incoming {
         let meta = encode::read_snapshot_meta(&mut r)?;
         let header = codec::decode_header(&r.bytes()?)?;
         r.finish()?;
-        Ok(Self { staged: Staged::begin(disk), session, next_part: 0, vote, meta, header, records: Vec::new(), history: Vec::new() })
+        let (records, history) = (Vec::new(), Vec::new());
+        Ok(Self { staged: Staged::begin(disk), session, next_part: 0, stored_part: None, vote, meta, header, records, history })
     }
 
     /// Takes a part; resolves when the disk has it.
@@ -257,6 +289,10 @@ impl Incoming {
         let (session, number) = (r.u64()?, r.u64()?);
         if session != self.session {
             return Err(ReceiveError::Superseded);
+        }
+        // Its response was lost.
+        if self.stored_part == Some(number) {
+            return Ok(());
         }
         if number != self.next_part {
             return Err(ReceiveError::OutOfOrder { found: number, wanted: self.next_part });
@@ -279,7 +315,9 @@ impl Incoming {
                 other => return Err(DecodeError::Unknown { what: "snapshot item", value: u64::from(other) }.into()),
             }
         }
-        self.fill(write).await
+        self.fill(write).await?;
+        self.stored_part = Some(number);
+        Ok(())
     }
 
     /// The whole state, and the generation that holds it on disk.

@@ -23,7 +23,10 @@ use crate::read_index;
 use crate::transport::MAX_FRAME_BYTES;
 
 /// A write that is not answered within this time has an unknown outcome. Longer than an election and a slow sync together.
-pub(crate) const WRITE_DEADLINE: Duration = Duration::from_secs(10);
+const WRITE_DEADLINE: Duration = Duration::from_secs(10);
+
+/// A large write also gets the time to cross a link of 10 Mbit/s five times: to the leader, and on to four followers.
+const WRITE_DEADLINE_PER_BYTE: Duration = Duration::from_micros(4);
 
 /// How long a write waits for a leader before it is certainly not done.
 const LEADER_DEADLINE: Duration = Duration::from_secs(5);
@@ -76,6 +79,11 @@ impl ReplicatedStore {
     /// Changes when the replica becomes faulted; holds the reason.
     pub fn fault(&self) -> watch::Receiver<Option<String>> {
         self.group.machine.fault()
+    }
+
+    /// Whether this replica needs seconds to apply what its leader has committed, so that reads here would wait or fail.
+    pub fn far_behind(&self) -> watch::Receiver<bool> {
+        self.group.far_behind.subscribe()
     }
 
     /// Whether this replica still leads `term`, as a quorum confirms. Unlike a barrier, it does not load the state.
@@ -222,6 +230,11 @@ impl ReplicatedStore {
     }
 }
 
+/// The deadline of a write of `bytes`, which are at most a frame's.
+pub(crate) fn write_deadline(bytes: usize) -> Duration {
+    WRITE_DEADLINE + WRITE_DEADLINE_PER_BYTE * bytes as u32
+}
+
 #[async_trait]
 impl Store for ReplicatedStore {
     fn snapshot(&self) -> Snapshot {
@@ -274,7 +287,7 @@ impl Store for ReplicatedStore {
             }
         };
         let committed = committed.instrument(tracing::debug_span!("propose", group = %self.group.id));
-        match tokio::time::timeout(WRITE_DEADLINE, committed).await {
+        match tokio::time::timeout(write_deadline(size), committed).await {
             Ok(result) => result,
             Err(_) => Err(CommitError::Unknown("timed out")),
         }

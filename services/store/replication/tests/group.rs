@@ -8,6 +8,7 @@ mod bulk;
 mod catch_up;
 mod limits;
 mod recovery;
+mod slow_link;
 mod stopping;
 mod unloading;
 
