@@ -276,6 +276,7 @@ fn serve_status(tasks: &Tasks, listener: TcpListener, host: &Arc<Host>, consensu
             // Not kept between scrapes: the last lag of a replica that has stopped would stay for ever.
             let archiving = Metrics::default();
             crate::host::capacity::report(&host, &archiving);
+            host.groups.report_links(&archiving);
             for replica in host.running().values() {
                 replica.update_storage_metrics(&host.metrics);
                 replica.update_limit_metrics(&archiving);

@@ -92,6 +92,8 @@ pub enum ReplicaError {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct State {
     pub ready: bool,
+    /// Reads would wait for it to catch up, so endpoints prefer the others. Its status stays ready: it votes, and replacing it would not help.
+    pub far_behind: bool,
     pub role: Role,
     pub term: Term,
     /// As the leader knows them; empty elsewhere.
@@ -415,6 +417,7 @@ async fn watch_over(host: Arc<Host>, replica: Arc<Replica>, state: watch::Sender
     let mut leadership = replica.store.leadership();
     let mut orders = replica.orders.subscribe();
     let mut fault = replica.store.fault();
+    let mut far_behind = replica.store.far_behind();
     let mut leading: Option<(Term, Tasks)> = None;
     let mut caught_up = Some(Box::pin(caught_up));
     let mut leaderless: Option<Instant> = None;
@@ -449,7 +452,9 @@ async fn watch_over(host: Arc<Host>, replica: Arc<Replica>, state: watch::Sender
             }
             leading = Some((now.term, tasks));
         }
-        match (now.leader, leaderless) {
+        let is_far_behind = *far_behind.borrow_and_update();
+        // The clients of a replica that stays far behind are better off elsewhere too.
+        match (now.leader.filter(|_| !is_far_behind), leaderless) {
             (None, None) => leaderless = Some(Instant::now()),
             // Cut off, or no member any more: then nobody tells it, and this host may learn of it by a watch that ends here.
             (None, Some(since)) if since.elapsed() >= WITHOUT_LEADER => replica.server.drain(),
@@ -468,6 +473,7 @@ async fn watch_over(host: Arc<Host>, replica: Arc<Replica>, state: watch::Sender
         let own = members.iter().find(|m| m.replica == replica.id.replica);
         let fresh = State {
             ready: caught_up.is_none() && running.is_none() && now.leader.is_some(),
+            far_behind: is_far_behind,
             role: match (now.here, now.leader.is_some(), own.map(|m| m.role)) {
                 (true, _, _) => Role::Leader,
                 (false, true, Some(MemberRole::Voter)) => Role::Follower,
@@ -480,7 +486,7 @@ async fn watch_over(host: Arc<Host>, replica: Arc<Replica>, state: watch::Sender
             prepared: ordered.target().parse().ok(),
             fault: running,
         };
-        host.serving.set_ready(&replica.id, fresh.ready);
+        host.serving.set_ready(&replica.id, fresh.ready && !is_far_behind);
         if state.send_if_modified(|old| std::mem::replace(old, fresh.clone()) != fresh) {
             replica.audit.check_members();
             host.replica_changed();
@@ -511,9 +517,10 @@ async fn watch_over(host: Arc<Host>, replica: Arc<Replica>, state: watch::Sender
             changed = leadership.changed() => if changed.is_err() { break },
             changed = orders.changed() => if changed.is_err() { break },
             _ = fault.changed() => {}
+            _ = far_behind.changed() => {}
             () = first_catch_up => caught_up = None,
             () = replica.version_written_after(awaits_record_after) => {}
-            () = tokio::time::sleep(ROLE_PAUSE), if unsettled => {}
+            () = tokio::time::sleep(ROLE_PAUSE), if unsettled || is_far_behind => {}
             // A step that was cut off by a change is begun again; each is idempotent.
             () = changing => {}
         }
