@@ -8,6 +8,8 @@
 //! Calls do not share Raft's connection, so a large body never delays a vote. A connection is dialled by the first call that needs it. Both sides
 //! read whole bodies at once, so a slow handler holds none of the connection's flow-control window.
 
+mod progress;
+
 use std::collections::HashMap;
 use std::convert::Infallible;
 use std::fmt::Display;
@@ -30,6 +32,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 pub use wheelhouse_audit_leader::calls::{Call, CallError, Refusal};
 use wheelhouse_base::{ClusterId, HostName};
 
+use self::progress::{Progress, Upload};
 use crate::node_peers::PeerDialer;
 
 pub const ALPN: &[u8] = b"wheelhouse-calls/1";
@@ -49,8 +52,11 @@ const SERVER_PING: Duration = Duration::from_secs(120);
 /// All clusters of a host may give up their calls at once; HTTP/2's default takes more than 20 such resets for an attack.
 const MAX_PENDING_RESETS: usize = 10_000;
 
+/// The bytes on their way in each direction at most. Raft's frames wait behind them at a slow link: 0.2 s at 10 Mbit/s.
+const WINDOW_BYTES: u32 = 256 << 10;
+
 type Handler = Arc<dyn Fn(Call) -> BoxFuture<'static, Result<Bytes, Refusal>> + Send + Sync>;
-type Sender = SendRequest<Full<Bytes>>;
+type Sender = SendRequest<Upload>;
 
 /// Locked while it is dialled, so that concurrent calls share one connection.
 type Connection = Arc<tokio::sync::Mutex<Option<Sender>>>;
@@ -82,15 +88,16 @@ impl PeerCalls {
         self.handlers.write().insert(path, handler);
     }
 
-    /// Calls `host` once. A call to this host runs the handler directly.
+    /// Calls `host` once, and fails if no byte of the call moves for `timeout`. A call to this host runs the handler directly.
     pub async fn call(&self, host: &HostName, path: &'static str, cluster: &ClusterId, body: Bytes, timeout: Duration) -> Result<Bytes, CallError> {
+        let progress = Progress::default();
         let calling = async {
             if *host == self.own {
                 return self.handle(path, Call { from: host.clone(), cluster: cluster.clone(), body }).await.map_err(CallError::from);
             }
-            exchange(self.sender(host).await?, path, cluster, body).await
+            exchange(self.sender(host).await?, path, cluster, body, &progress).await
         };
-        tokio::time::timeout(timeout, calling).await.unwrap_or(Err(CallError::TimedOut))
+        progress.unless_stalled(timeout, calling).await.unwrap_or(Err(CallError::TimedOut))
     }
 
     /// Serves a connection that `from` dialled, until it ends.
@@ -101,6 +108,7 @@ impl PeerCalls {
         let service = service_fn(move |request| Arc::clone(&self).respond(from.clone(), request).boxed());
         let mut builder = hyper::server::conn::http2::Builder::new(TokioExecutor::new());
         builder.timer(TokioTimer::new()).keep_alive_interval(SERVER_PING);
+        builder.initial_connection_window_size(WINDOW_BYTES);
         // With a limit, one cluster's long calls could block the calls of all others.
         builder.max_concurrent_streams(None::<u32>).max_pending_accept_reset_streams(MAX_PENDING_RESETS);
         builder.serve_connection(TokioIo::new(stream), service).await.map_err(io::Error::other)
@@ -110,7 +118,7 @@ impl PeerCalls {
         let (parts, body) = request.into_parts();
         let handling = async {
             let cluster = parts.uri.query().unwrap_or_default().parse::<ClusterId>().map_err(|error| Refusal::new(StatusCode::BAD_REQUEST, error))?;
-            let body = read_body(body).await.map_err(|reason| Refusal::new(StatusCode::BAD_REQUEST, reason))?;
+            let body = read_body(body, &Progress::default()).await.map_err(|reason| Refusal::new(StatusCode::BAD_REQUEST, reason))?;
             self.handle(parts.uri.path(), Call { from, cluster, body }).await
         };
         let (status, body) = match handling.await {
@@ -151,20 +159,27 @@ impl PeerCalls {
 async fn handshake<IO: AsyncRead + AsyncWrite + Unpin + Send + 'static>(stream: IO) -> io::Result<Sender> {
     let mut builder = hyper::client::conn::http2::Builder::new(TokioExecutor::new());
     builder.timer(TokioTimer::new()).keep_alive_interval(CALLER_PING).keep_alive_timeout(CALLER_PING);
+    builder.initial_connection_window_size(WINDOW_BYTES);
     let (sender, connection) = builder.handshake(TokioIo::new(stream)).await.map_err(io::Error::other)?;
     // It ends with the connection or with the last sender; each call reports its own error.
     tokio::spawn(connection);
     Ok(sender)
 }
 
-async fn exchange(mut sender: Sender, path: &str, cluster: &ClusterId, body: Bytes) -> Result<Bytes, CallError> {
-    let request = Request::post(format!("https://host{path}?{cluster}")).body(Full::new(body)).map_err(unreachable)?;
+async fn exchange(mut sender: Sender, path: &str, cluster: &ClusterId, body: Bytes, progress: &Progress) -> Result<Bytes, CallError> {
+    let body = Upload { rest: body, progress: progress.clone() };
+    let request = Request::post(format!("https://host{path}?{cluster}")).body(body).map_err(unreachable)?;
     let (parts, body) = sender.send_request(request).await.map_err(unreachable)?.into_parts();
-    let body = read_body(body).await.map_err(CallError::Unreachable)?;
+    let body = read_body(body, progress).await.map_err(CallError::Unreachable)?;
     if parts.status == StatusCode::OK { Ok(body) } else { Err(Refusal::new(parts.status, String::from_utf8_lossy(&body)).into()) }
 }
 
-async fn read_body(body: Incoming) -> Result<Bytes, String> {
+async fn read_body(body: Incoming, progress: &Progress) -> Result<Bytes, String> {
+    let progress = progress.clone();
+    let body = body.map_frame(move |frame| {
+        progress.note();
+        frame
+    });
     match Limited::new(body, MAX_BODY_BYTES).collect().await {
         Ok(collected) => Ok(collected.to_bytes()),
         Err(error) => Err(format!("failed to read the body: {error}")),
@@ -197,6 +212,38 @@ mod tests {
         calls.serve("/refuse", |_| async { Err(Refusal::new(StatusCode::CONFLICT, "not the leader")) });
         calls.serve("/hang", |_| std::future::pending());
         calls
+    }
+
+    async fn exchange(sender: Sender, path: &str, cluster: &ClusterId, body: Bytes) -> Result<Bytes, CallError> {
+        super::exchange(sender, path, cluster, body, &Progress::default()).await
+    }
+
+    /// Copies 10 Mbit/s.
+    async fn trickle(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unpin) -> io::Result<()> {
+        use tokio::io::{AsyncReadExt, AsyncWriteExt};
+        let mut buffer = vec![0; 12_500];
+        while let bytes @ 1.. = from.read(&mut buffer).await? {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+            to.write_all(&buffer[..bytes]).await?;
+        }
+        Ok(())
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_call_fails_when_it_stalls_and_not_when_it_is_long() {
+        let ((near, near_link), (far, far_link)) = (tokio::io::duplex(16 << 20), tokio::io::duplex(16 << 20));
+        let ((from_near, to_near), (from_far, to_far)) = (tokio::io::split(near_link), tokio::io::split(far_link));
+        tokio::spawn(futures::future::join(trickle(from_near, to_far), trickle(from_far, to_near)));
+        let (caller, server) = (calls(), calls());
+        server.serve("/mirror", |call: Call| async move { Ok(call.body) });
+        tokio::spawn(server.accept(host("a"), far));
+        let sender = handshake(near).await.unwrap();
+        caller.connections.lock().insert(host("b"), Arc::new(Some(sender).into()));
+
+        let (to, system, timeout, began) = (host("b"), ClusterId::system(), Duration::from_secs(1), tokio::time::Instant::now());
+        assert_eq!(caller.call(&to, "/mirror", &system, vec![0; 4 << 20].into(), timeout).await.unwrap().len(), 4 << 20);
+        assert!(began.elapsed() > 6 * timeout);
+        assert_eq!(caller.call(&to, "/hang", &system, vec![0; 1 << 20].into(), timeout).await, Err(CallError::TimedOut));
     }
 
     #[tokio::test]
