@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use futures::StreamExt;
 use serde_json::{Value, json};
 use wheelhouse_backup::BackupReport;
 use wheelhouse_base::{Clock, SystemClock};
@@ -27,6 +28,9 @@ const GATHER: Duration = Duration::from_millis(20);
 /// After a round in which something could not be written.
 const RETRY: Duration = Duration::from_millis(500);
 
+/// Reports in flight. They share the system cluster's log entries, so more would mostly take its seats from other hosts.
+const CONCURRENT_REPORTS: usize = 16;
+
 /// How often usage is checked for a change.
 const USAGE_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -45,12 +49,32 @@ struct Report {
     /// `None` leaves the last report in place.
     version: Option<Applied>,
     upgrade: Option<UpgradeStatus>,
+    /// The object as writing this report left it, with only the conditions of its status. Saves the next report a read.
+    stored: Option<Stored>,
+}
+
+/// What a report needs of its ControlPlaneReplica.
+struct Stored {
+    resource_version: String,
+    generation: i64,
+    status: ReplicaStatus,
+}
+
+impl Stored {
+    /// Takes an untyped object, because a newer build may have written it.
+    fn of(object: &Value) -> Self {
+        Self {
+            resource_version: object["metadata"]["resourceVersion"].as_str().unwrap_or_default().to_owned(),
+            generation: object["metadata"]["generation"].as_i64().unwrap_or_default(),
+            status: serde_json::from_value(object["status"].clone()).unwrap_or_default(),
+        }
+    }
 }
 
 impl Report {
     /// Of a replica that does not run.
     fn stopped(told: Told) -> Self {
-        Self { told, revision: 0, usage: Vec::new(), low_memory: false, backup: BackupReport::default(), version: None, upgrade: None }
+        Self { told, revision: 0, usage: Vec::new(), low_memory: false, backup: BackupReport::default(), version: None, upgrade: None, stored: None }
     }
 
     fn replaces(&self, (old, written_at): &(Self, Instant)) -> bool {
@@ -97,7 +121,7 @@ async fn round(host: &Host, written: &mut Written) -> usize {
         // In this order, so that a success is never reported with the version from before it.
         let upgrade = replica.versions.order().filter(|_| is_leader);
         let version = replica.versions.applied();
-        now.insert(name, Report { told, revision, usage, low_memory, backup, version, upgrade });
+        now.insert(name, Report { told, revision, usage, low_memory, backup, version, upgrade, stored: None });
     }
     for (name, cause) in host.faulted() {
         now.insert(name, Report::stopped(Told::State(State { fault: Some(cause), ..State::default() }, None)));
@@ -110,14 +134,27 @@ async fn round(host: &Host, written: &mut Written) -> usize {
     }
     let expired = host.expired();
     written.retain(|name, _| now.contains_key(name) && !expired.contains(name));
-    let mut failures = 0;
+    write_changed(&host.system, now, written).await
+}
+
+/// Returns the number of failures.
+async fn write_changed(system: &Client, now: BTreeMap<String, Report>, written: &mut Written) -> usize {
+    let mut writes = Vec::new();
     for (name, report) in now {
         if written.get(&name).is_some_and(|old| !report.replaces(old)) {
             continue;
         }
-        match write(&host.system, &name, &report).await {
-            Ok(()) => {
-                written.insert(name, (report, Instant::now()));
+        // Removed, because a write that fails may still have replaced it.
+        let stored = written.remove(&name).and_then(|(old, _)| old.stored);
+        writes.push(async move { (write(system, &name, &report, stored).await, name, report) });
+    }
+    let mut writes = futures::stream::iter(writes).buffer_unordered(CONCURRENT_REPORTS);
+    let mut failures = 0;
+    while let Some((result, name, report)) = writes.next().await {
+        match result {
+            Ok(stored) => {
+                let status = ReplicaStatus { conditions: stored.status.conditions, ..ReplicaStatus::default() };
+                written.insert(name, (Report { stored: Some(Stored { status, ..stored }), ..report }, Instant::now()));
             }
             Err(error) => {
                 tracing::debug!(replica = %name, %error, "failed to update replica status; retrying");
@@ -128,12 +165,23 @@ async fn round(host: &Host, written: &mut Written) -> usize {
     failures
 }
 
-async fn write(system: &Client, name: &str, report: &Report) -> Result<(), ClientError> {
-    let told = &report.told;
+/// Takes one request if the object is still as the last report left it, and reads it first otherwise.
+async fn write(system: &Client, name: &str, report: &Report, last: Option<Stored>) -> Result<Stored, ClientError> {
     let api = system.api(GROUP, VERSION, "controlplanereplicas", SYSTEM_NAMESPACE);
-    // Untyped: a newer build may have written the object.
-    let object: Value = api.get(name).await?;
-    let old: ReplicaStatus = serde_json::from_value(object["status"].clone()).unwrap_or_default();
+    if let Some(last) = last.filter(|last| matches!(&report.told, Told::State(state, _) if state.generation <= last.generation)) {
+        let patch = json!({"metadata": {"resourceVersion": last.resource_version}, "status": status_patch(report, last.status, last.generation)});
+        match api.patch::<Value>(name, "status", PatchKind::Merge, "wheelhouse-host", &patch).await {
+            Err(error) if error.is_conflict() => {}
+            result => return result.map(|object| Stored::of(&object)),
+        }
+    }
+    let stored = Stored::of(&api.get(name).await?);
+    let patch = json!({"status": status_patch(report, stored.status, stored.generation)});
+    Ok(Stored::of(&api.patch(name, "status", PatchKind::Merge, "wheelhouse-host", &patch).await?))
+}
+
+fn status_patch(report: &Report, old: ReplicaStatus, generation: i64) -> Value {
+    let told = &report.told;
     let mut status = match told {
         Told::State(state, stored) => ReplicaStatus {
             stored_bytes: *stored,
@@ -163,7 +211,7 @@ async fn write(system: &Client, name: &str, report: &Report) -> Result<(), Clien
     };
     let reading = Reading { kind: READY, status: Some(ready), reason: why, message };
     for reading in [reading, report.backup.archiving.reading()] {
-        conditions::set(&mut status.conditions, reading, object["metadata"]["generation"].as_i64().unwrap_or_default(), SystemClock.now());
+        conditions::set(&mut status.conditions, reading, generation, SystemClock.now());
     }
     // These fields are replaced as a whole, also by an empty value, which the struct leaves out.
     let mut status = serde_json::to_value(&status).unwrap_or_default();
@@ -177,6 +225,8 @@ async fn write(system: &Client, name: &str, report: &Report) -> Result<(), Clien
     }
     status["upgrade"] = upgrade_patch(report.upgrade.as_ref());
     status["restore"] = restore_patch(report.backup.restore.as_ref());
-    api.patch::<Value>(name, "status", PatchKind::Merge, "wheelhouse-host", &json!({"status": status})).await?;
-    Ok(())
+    status
 }
+
+#[cfg(test)]
+mod tests;
