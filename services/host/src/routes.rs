@@ -64,6 +64,10 @@ impl Routes {
         self.0.borrow().hosts.clone()
     }
 
+    pub(crate) fn own_peers_address(&self) -> String {
+        self.0.borrow().host.peers.clone()
+    }
+
     /// Keeps the addresses of the hosts in `members` that are about to be forgotten, and returns all such hosts. A deleted host votes until its
     /// replicas are replaced.
     pub fn keep_former(&self, hosts: &[KnownHost], members: impl FnOnce() -> BTreeSet<HostName>) -> Vec<KnownHost> {

@@ -1,30 +1,30 @@
 //! This host's way to the system API: whichever host serves it.
 //!
 //! Every host answers `h2` on its peers port if it runs a ready replica of the system cluster and refuses the protocol otherwise, so finding one
-//! is trying them in turn, the last good one first. A host's certificate is of the operator's authority, which is the system cluster's too.
+//! is trying them in turn, this host first (`failover`). A host's certificate is of the operator's authority, which is the system cluster's too.
+
+mod failover;
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
 use http::{Request, Response};
 use parking_lot::Mutex;
 use wheelhouse_base::routes::peers_server_name;
-use wheelhouse_client::{HttpsTransport, ResponseBody, Target, TlsOptions, Transport, TransportError, may_repeat};
+use wheelhouse_client::{HttpsTransport, ResponseBody, Target, TlsOptions, Transport, TransportError};
 use wheelhouse_runtime::tls::certificates;
 
+use self::failover::Failover;
 use crate::directory::{Directory, DirectoryError};
 use crate::routes::Routes;
-
-/// An answer begins within this, a watch's too. It is longer than an election and a slow disk together.
-const ANSWER_TIME: Duration = Duration::from_secs(15);
 
 pub struct SystemTransport {
     directory: Directory,
     routes: Routes,
     base_domain: String,
+    failover: Failover,
     state: Mutex<State>,
 }
 
@@ -32,25 +32,14 @@ pub struct SystemTransport {
 struct State {
     /// By peers address.
     transports: HashMap<String, Arc<HttpsTransport>>,
-    /// Where the next request begins: the last host that answered, or the one after the last that did not.
-    begin: usize,
     /// The certificate that the transports use; a renewed one makes new transports.
     certificate: String,
 }
 
 impl SystemTransport {
     pub fn new(directory: Directory, routes: Routes, base_domain: String) -> Arc<Self> {
-        Arc::new(Self { directory, routes, base_domain, state: Mutex::default() })
-    }
-
-    /// Addresses in the order in which to try them.
-    fn candidates(&self) -> Vec<String> {
-        let mut addresses: Vec<String> = self.routes.hosts().into_iter().map(|h| h.peers).collect();
-        if !addresses.is_empty() {
-            let begin = self.state.lock().begin % addresses.len();
-            addresses.rotate_left(begin);
-        }
-        addresses
+        let failover = Failover::new(routes.own_peers_address());
+        Arc::new(Self { directory, routes, base_domain, failover, state: Mutex::default() })
     }
 
     fn transport(&self, address: &str) -> Result<Arc<HttpsTransport>, TransportError> {
@@ -81,28 +70,11 @@ impl SystemTransport {
 impl Transport for SystemTransport {
     /// A request that was certainly not done, or that only reads, goes to the next host; of any other the outcome is the caller's to judge.
     async fn send(&self, request: Request<Bytes>) -> Result<Response<ResponseBody>, TransportError> {
-        let mut last =
-            Err(TransportError::Connect { address: "system API".into(), source: std::io::Error::other("no known host serves the system API") });
-        for address in self.candidates() {
-            let sent = match self.transport(&address) {
-                Ok(transport) => match tokio::time::timeout(ANSWER_TIME, transport.send(request.clone())).await {
-                    Ok(sent) => sent,
-                    Err(_) => Err(TransportError::Timeout(ANSWER_TIME)),
-                },
-                Err(error) => Err(error),
-            };
-            // This replica has no contact with its group, others may.
-            let again = may_repeat(request.method(), &sent);
-            let good = sent.as_ref().is_ok_and(|response| !response.status().is_server_error());
-            last = sent;
-            if good {
-                break;
-            }
-            self.state.lock().begin += 1;
-            if !again {
-                break;
-            }
-        }
-        last
+        let addresses = self.routes.hosts().into_iter().map(|host| host.peers).collect();
+        let send_to = |address: String| {
+            let request = request.clone();
+            async move { self.transport(&address)?.send(request).await }
+        };
+        self.failover.send(addresses, &request.method().clone(), send_to).await
     }
 }
