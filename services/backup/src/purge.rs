@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use k8s_openapi::api::core::v1::Secret;
 use serde_json::Value;
-use wheelhouse_archive::Feature;
+use wheelhouse_archive::{Feature, shortened};
 use wheelhouse_base::{Clock, ClusterId, Revision, Timestamp};
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_fleet::cluster::custody::{DELETED_AT_LABEL, Owner};
@@ -51,12 +51,12 @@ pub async fn check_ownership_at(backups: &Backups, revision: Revision) -> anyhow
 }
 
 async fn purge(backups: &Backups, system: &Client, clock: &dyn Clock) {
-    tokio::time::sleep(FIRST_PASS).await;
+    tokio::time::sleep(shortened(FIRST_PASS)).await;
     loop {
         if let Err(error) = pass(backups, system, clock.now()).await {
             tracing::warn!(error = format!("{error:#}"), "failed to purge deleted clusters; retrying");
         }
-        tokio::time::sleep(INTERVAL).await;
+        tokio::time::sleep(shortened(INTERVAL)).await;
     }
 }
 
@@ -66,14 +66,14 @@ async fn pass(backups: &Backups, system: &Client, now: Timestamp) -> anyhow::Res
     for item in list["items"].as_array().into_iter().flatten() {
         let Some((cluster, Owner { namespace, deleted_at: Some(deleted_at), .. })) = owner(item) else { continue };
         let age = now.since(deleted_at);
-        if age < UNDELETE_WINDOW || !backups.bucket.confirms(now).await? {
+        if age < shortened(UNDELETE_WINDOW) || !backups.bucket.confirms(now).await? {
             continue;
         }
         match system.api("", "v1", "configmaps", &namespace).delete(&DeletedCluster::config_map_name(&cluster), &DeleteOptions::default()).await {
             Err(error) if !error.is_not_found() => return Err(error.into()),
             _ => {}
         }
-        if age >= UNDELETE_WINDOW + GRACE {
+        if age >= shortened(UNDELETE_WINDOW) + shortened(GRACE) {
             check_ownership(backups, &list).await?;
             backups.bucket.purge(&cluster).await?;
             let options = DeleteOptions { uid: item["metadata"]["uid"].as_str().map(str::to_owned), ..DeleteOptions::default() };

@@ -7,6 +7,7 @@ use std::sync::Weak;
 use std::time::Duration;
 
 use tokio::time::sleep;
+use wheelhouse_archive::shortened;
 use wheelhouse_audit_log::LogId;
 use wheelhouse_base::ClusterId;
 use wheelhouse_mvcc::Snapshot;
@@ -22,7 +23,7 @@ pub(super) async fn sweep(audit: Weak<ReplicaAudit>, mut stop: Stop) {
     let sweeping = async {
         let mut deleted = BTreeSet::new();
         loop {
-            sleep(INTERVAL).await;
+            sleep(shortened(INTERVAL)).await;
             let Some(audit) = audit.upgrade() else { return };
             match audit.sweep(&deleted).await {
                 Ok(found) => deleted = found,

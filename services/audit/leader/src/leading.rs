@@ -253,7 +253,7 @@ impl Leading {
             return std::future::pending().await;
         }
         while self.exists(owner) {
-            sleep(crate::deleted_accounts::INTERVAL).await;
+            sleep(wheelhouse_archive::shortened(crate::deleted_accounts::INTERVAL)).await;
         }
     }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
+use wheelhouse_archive::shortened;
 use wheelhouse_audit_log::{Log, LogId};
 use wheelhouse_backup::{purge, recover};
 use wheelhouse_base::ClusterId;
@@ -32,7 +33,7 @@ impl Leading {
     pub(super) async fn merge_logs(&self) {
         loop {
             self.unmerged.wait().await;
-            sleep(INTERVAL).await;
+            sleep(shortened(INTERVAL)).await;
             for owner in self.unmerged.take() {
                 let log = self.log_of(&owner);
                 if let Err(error) = Box::pin(log.merge()).await {
@@ -53,13 +54,13 @@ impl Leading {
 
     /// Applies retention to all logs and measures those of clusters, until it is dropped.
     async fn expire_logs(&self) {
-        sleep(FIRST_PASS).await;
+        sleep(shortened(FIRST_PASS)).await;
         let mut schedule = Schedule::new();
         for pass in 0..u64::MAX {
-            if let Err(error) = self.expire(&mut schedule, pass % PASSES_PER_PURGE == 0).await {
+            if let Err(error) = self.expire(&mut schedule, pass % PASSES_PER_PURGE == 0 || shortened(INTERVAL) < INTERVAL).await {
                 tracing::warn!(error = format!("{error:#}"), "failed to apply retention to the audit logs; retrying");
             }
-            sleep(INTERVAL).await;
+            sleep(shortened(INTERVAL)).await;
         }
     }
 
@@ -90,7 +91,7 @@ impl Leading {
             schedule.insert(key, visits);
         }
         // A deleted account's log stays as long as those of its clusters.
-        let unused = logs.iter().filter(|(_, written)| self.host.now().since(*written) >= UNDELETE_WINDOW);
+        let unused = logs.iter().filter(|(_, written)| self.host.now().since(*written) >= shortened(UNDELETE_WINDOW));
         for log in unused.map(|(uid, _)| LogId::account(uid)).filter(|log| !accounts.contains(log)).collect::<Vec<_>>() {
             Log::purge(&self.bucket, &log).await?;
             tracing::info!(%log, "destroyed the audit log of a deleted account");

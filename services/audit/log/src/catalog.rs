@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use wheelhouse_archive::Listed;
+use wheelhouse_archive::{Listed, shortened};
 use wheelhouse_base::Timestamp;
 
 use crate::block::Times;
@@ -105,7 +105,7 @@ impl Catalog {
             let mut bytes = 0;
             let fits = |piece: &&Piece| {
                 bytes += piece.bytes;
-                is_closed(piece) && bytes <= MERGED_BYTES && piece.stored().since(start.stored()) <= MERGED_SPAN
+                is_closed(piece) && bytes <= MERGED_BYTES && piece.stored().since(start.stored()) <= shortened(MERGED_SPAN)
             };
             let (group, after) = rest.split_at(rest.iter().take_while(fits).count().max(1));
             groups.extend((group.len() > 1).then_some(group));
@@ -116,7 +116,7 @@ impl Catalog {
 
     /// The newest segment stays however old it is, so that sequences continue.
     pub(crate) fn expire(&self, max_bytes: u64, now: Timestamp) -> Expiry {
-        let replaced = self.replaced.iter().filter(|(_, since)| since.unwrap_or_default().plus(MERGED_STAY_FOR) <= now);
+        let replaced = self.replaced.iter().filter(|(_, since)| since.unwrap_or_default().plus(shortened(MERGED_STAY_FOR)) <= now);
         let mut expired: Vec<Object> = replaced.map(|(object, _)| *object).collect();
         let mut bytes = self.bytes();
         for (piece, _) in self.deadlines(max_bytes).take_while(|(_, due)| *due <= now) {
@@ -128,7 +128,7 @@ impl Catalog {
 
     /// When [`Self::expire`] will find more than it does now, unless the log grows.
     pub(crate) fn next_expiry(&self, max_bytes: u64, now: Timestamp) -> Option<Timestamp> {
-        let replaced = self.replaced.iter().map(|(_, since)| since.unwrap_or_default().plus(MERGED_STAY_FOR)).filter(|due| *due > now);
+        let replaced = self.replaced.iter().map(|(_, since)| since.unwrap_or_default().plus(shortened(MERGED_STAY_FOR))).filter(|due| *due > now);
         replaced.chain(self.deadlines(max_bytes).map(|(_, due)| due).find(|due| *due > now)).min()
     }
 
@@ -136,10 +136,10 @@ impl Catalog {
     fn deadlines(&self, max_bytes: u64) -> impl Iterator<Item = (&Piece, Timestamp)> {
         let mut bytes = self.bytes();
         self.pieces[..self.pieces.len().saturating_sub(1)].iter().map(move |piece| {
-            let kept = piece.stored().plus(if bytes > max_bytes { NEVER_CUT_WITHIN } else { KEPT_FOR });
+            let kept = piece.stored().plus(if bytes > max_bytes { NEVER_CUT_WITHIN } else { shortened(KEPT_FOR) });
             bytes -= piece.bytes;
             // A merged object must not go before the segments that it replaces.
-            (piece, piece.merged_until().and(piece.written).map_or(kept, |written| kept.max(written.plus(MERGED_STAY_FOR))))
+            (piece, piece.merged_until().and(piece.written).map_or(kept, |written| kept.max(written.plus(shortened(MERGED_STAY_FOR)))))
         })
     }
 }

@@ -45,7 +45,7 @@ impl Directory {
     pub fn inventory(&self, now: SystemTime) -> Result<Inventory, DirectoryError> {
         let mut inventory = Inventory::new();
         if self.path(QUARANTINED).exists() {
-            let expired = |since| now.duration_since(since).is_ok_and(|age| age >= QUARANTINE);
+            let expired = |since| now.duration_since(since).is_ok_and(|age| age >= wheelhouse_archive::shortened(QUARANTINE));
             self.scan(QUARANTINED, &mut inventory, |since| Place::Quarantined { expired: since.is_some_and(expired) })?;
         }
         // Last, so that an active file hides a quarantined one of the same name: both describe the same data.

@@ -418,7 +418,7 @@ impl Archiver {
         if let BaseState::WrittenAt(based) = run.base
             && basing.is_none()
             && !is_long
-            && (run.log_bytes == 0 || timeline.now() < based.plus(BASE_INTERVAL))
+            && (run.log_bytes == 0 || timeline.now() < based.plus(crate::shortened(BASE_INTERVAL)))
         {
             return Ok(());
         }

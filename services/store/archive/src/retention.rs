@@ -36,7 +36,7 @@ pub(crate) struct Expiry {
 impl Retention {
     /// Everything gets one more day than promised, so that a restore or an upload that is under way loses nothing.
     pub(crate) fn expire(self, catalog: &Catalog, now: Timestamp) -> Expiry {
-        let is_older = |time: Timestamp, days: u32| now.since(time) > DAY * days.saturating_add(1);
+        let is_older = |time: Timestamp, days: u32| now.since(time) > crate::shortened(DAY * days.saturating_add(1));
         let newest = catalog.runs.iter().rfind(|run| !run.bases.is_empty()).map(|run| run.id);
         let (mut expiry, mut old_bases) = (Expiry::default(), Vec::<Base>::new());
         for run in &catalog.runs {

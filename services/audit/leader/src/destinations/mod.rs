@@ -120,7 +120,7 @@ pub(crate) async fn run(leading: &Arc<Leading>) {
 async fn drive(leading: &Leading, subject: Subject, delivery: Arc<Delivery>) -> Subject {
     let expired = async {
         leading.until_deleted(&subject.owner).await;
-        sleep(REMOVED_FOR).await;
+        sleep(wheelhouse_archive::shortened(REMOVED_FOR)).await;
     };
     tokio::select! {
         () = delivery.run() => {}

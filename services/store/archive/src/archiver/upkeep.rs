@@ -48,7 +48,7 @@ impl Turns {
 impl Archiver {
     pub(super) async fn keep_up(&self) {
         // Spread out, because a host's leaderships all begin at once.
-        let next_pass = || Instant::now() + INTERVAL.mul_f64(rand::random_range(0.5..1.0));
+        let next_pass = || Instant::now() + crate::shortened(INTERVAL).mul_f64(rand::random_range(0.5..1.0));
         let (mut watch, mut last_pass) = (self.parts.archive.bucket.watch(), LastPass::default());
         let (mut pass_at, mut rechecks, mut turns) = (next_pass(), false, Turns::default());
         loop {
