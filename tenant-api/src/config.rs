@@ -65,7 +65,7 @@ pub struct Config {
     #[arg(long, env = "WHEELHOUSE_INVITATION", hide_env_values = true)]
     pub invitation: Option<String>,
     /// Maximum sign-ups per hour from one IP address.
-    #[arg(long, default_value_t = 20)]
+    #[arg(long, env = "WHEELHOUSE_SIGNUPS_PER_HOUR", default_value_t = 20)]
     pub signups_per_hour: u32,
     /// Maximum requests per second from one IP address. Requests with a valid API key count separately for each account.
     /// Bursts may be ten times as large.
