@@ -13,6 +13,7 @@ mod machine;
 pub mod process;
 mod proxy;
 mod service;
+pub mod sickness;
 pub mod site;
 mod stream;
 mod terraform;

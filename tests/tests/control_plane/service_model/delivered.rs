@@ -52,6 +52,8 @@ impl Losses {
             | Reinstall
             | ReinstallBesideStaleHost
             | EarlierCopy
+            | HungDisk
+            | SlowLink
             | BucketRefusesAcrossRestart => true,
         };
         if kills {

@@ -49,6 +49,8 @@ impl World {
                 until("the host starts", LIMIT, || (self.logged(host, "host started") > starts).then_some(()));
             }
             Failure::MemoryCap => self.cap_memory(step),
+            Failure::HungDisk => self.hang_disk(host, step.pick.is_multiple_of(2)),
+            Failure::SlowLink => self.slow_link(host),
             Failure::FullDisk => self.restart_with(host, RESERVE, "1000000000"),
             Failure::ReinstallBesideStaleHost => {
                 self.machine(stale).kill();
@@ -91,6 +93,7 @@ impl World {
             Failure::Pause => self.machine(host).process().signal("CONT").unwrap(),
             Failure::OneWayPartition | Failure::Partition => run("nft", &["delete table inet model"]),
             Failure::MemoryCap => self.lift_memory_cap(),
+            Failure::HungDisk | Failure::SlowLink => self.heal_sickness(),
             Failure::ClockStep | Failure::BootWithWrongClock => {
                 self.set_clock(host, "+0");
                 self.wrong_clocks.last_mut().unwrap().1 = SystemClock.now().plus(CLOCK_DELAY);
@@ -129,6 +132,7 @@ impl World {
     /// Removes what a violation has left in the namespaces, which the next run shares. Either may be absent.
     pub fn undo_failures(&mut self) {
         self.hanging_bucket = None;
+        self.heal_sickness();
         let _ = Command::new("nft").arg("delete table inet model").output();
         let _ = Command::new("umount").args(["-inc", "--lazy", &self.archive]).output();
     }

@@ -20,6 +20,7 @@ mod memory;
 mod minors;
 mod operations;
 mod plan;
+mod sickness;
 mod stopped;
 mod watcher;
 mod world;
@@ -128,7 +129,7 @@ fn replay(steps: &[Step]) -> String {
 }
 
 /// The failures mount and filter, which must not reach the machine.
-fn has_own_namespaces() -> bool {
+pub fn has_own_namespaces() -> bool {
     let is_isolated = std::fs::read("/proc/1/cmdline").is_ok_and(|line| String::from_utf8_lossy(&line).contains("tools/isolate"));
     if !is_isolated {
         wheelhouse_test_support::skip("needs root, for namespaces of its own");

@@ -88,6 +88,10 @@ pub enum Failure {
     BootWithWrongClock,
     /// The host restarts with the lowest memory limit that it accepts, and a cluster fills it.
     MemoryCap,
+    /// No sync of the host returns. In half of the steps that lasts until the host is not Ready.
+    HungDisk,
+    /// 60 ms and 10 Mbit/s between the host and all others.
+    SlowLink,
 }
 
 const OPERATIONS: [Operation; 16] = {
@@ -130,6 +134,12 @@ const LIFE_OPERATIONS: [Operation; 10] = {
 
 const LIFE_FAILURES: [Failure; 2] = [Failure::BootWithWrongClock, Failure::MemoryCap];
 
+/// Seeds from this one on also draw [`SICK_FAILURES`].
+const FIRST_SEED_WITH_SICKNESS: u64 = 3000;
+
+/// Each is listed twenty times, so that they are about two thirds of the draws.
+const SICK_FAILURES: [Failure; 2] = [Failure::HungDisk, Failure::SlowLink];
+
 const FAILURES: [Failure; 15] = {
     use Failure::*;
     [
@@ -163,6 +173,9 @@ pub fn draw(seed: u64, length: usize) -> Vec<Step> {
         failures.extend(LIFE_FAILURES.repeat(3));
         let operation = *[Operation::LeaveSuspended, Operation::LeaveDeleted].choose(&mut rng).unwrap();
         first = Some(Step { operation, failure: Failure::None, pick: 0 });
+    }
+    if seed >= FIRST_SEED_WITH_SICKNESS {
+        failures.extend(SICK_FAILURES.repeat(20));
     }
     let mut step =
         || Step { operation: *operations.choose(&mut rng).unwrap(), failure: *failures.choose(&mut rng).unwrap(), pick: rng.random_range(0..840) };
@@ -200,4 +213,10 @@ fn plan_shrinks_to_the_steps_that_matter() {
 fn only_the_later_seeds_change_versions() {
     let upgrades = |seed| draw(seed, 200).iter().any(|step| step.operation == Operation::Upgrade);
     assert_eq!([FIRST_SEED_WITH_VERSIONS - 1, FIRST_SEED_WITH_VERSIONS].map(upgrades), [false, true]);
+}
+
+#[test]
+fn only_the_latest_seeds_make_hosts_sick() {
+    let is_sick = |seed| SICK_FAILURES.map(|failure| draw(seed, 200).iter().any(|step| step.failure == failure));
+    assert_eq!([FIRST_SEED_WITH_SICKNESS - 1, FIRST_SEED_WITH_SICKNESS].map(is_sick), [[false; 2], [true; 2]]);
 }

@@ -13,6 +13,7 @@ use tokio::runtime::Runtime;
 use wheelhouse_base::{Point, Span, Timestamp};
 use wheelhouse_schema::Minor;
 use wheelhouse_tests::process::HOSTS;
+use wheelhouse_tests::sickness::{Link, Storage};
 use wheelhouse_tests::trail::{Acknowledged, Trail};
 use wheelhouse_tests::{Machine, Options, Ran, Service, Tenant, binary, observe, until};
 
@@ -51,6 +52,9 @@ pub struct World {
     pub hanging_bucket: Option<File>,
     /// The machine whose memory is capped.
     pub capped: Option<&'static str>,
+    /// They stay after a healing, because the host still uses them.
+    pub storage: Option<Storage>,
+    pub link: Option<Link>,
     /// The destination of both tenants.
     pub trail: RefCell<Trail>,
     pub losses: Losses,
@@ -90,6 +94,8 @@ impl World {
             wrong_clocks: Vec::new(),
             hanging_bucket: None,
             capped: None,
+            storage: None,
+            link: None,
             trail: RefCell::new(trail),
             losses: Losses::default(),
         };
