@@ -128,6 +128,13 @@ impl Process {
         Ok(kib.with_context(|| format!("no {field}"))? << 10)
     }
 
+    /// Bytes that the process has sent to disks.
+    pub fn written(self) -> Result<u64> {
+        let path = format!("/proc/{}/io", self.0);
+        let text = std::fs::read_to_string(&path).with_context(|| format!("reading {path}"))?;
+        text.lines().find_map(|line| line.strip_prefix("write_bytes: ")?.parse().ok()).context("no write_bytes")
+    }
+
     /// Threads and open file handles.
     pub fn handles(self) -> Result<Handles> {
         let count = |folder: &str| -> Result<usize> {

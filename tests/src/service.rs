@@ -312,15 +312,24 @@ impl Service {
         self.child.iter().map(Process::of_child).flat_map(|up| std::iter::once(up).chain(up.children())).collect()
     }
 
-    /// The page of a host's metrics.
+    /// Where `api`, `endpoint` or a host serves its metrics.
+    pub fn metrics_address(&self, process: &str) -> String {
+        let offset = match process {
+            "api" => 2998,
+            "endpoint" => 2999,
+            host => 3000 + 10 * u16::from(host.bytes().last().unwrap_or(b'a') - b'a'),
+        };
+        format!("127.0.0.1:{}", self.hosts + offset)
+    }
+
+    /// The page of a host's metrics, or the endpoint's.
     pub fn metrics(&self, host: &str) -> String {
-        let index = u16::from(host.bytes().last().unwrap_or(b'a') - b'a');
-        page(&format!("http://127.0.0.1:{}/metrics", self.hosts + 10 * index + 3000))
+        page(&format!("http://{}/metrics", self.metrics_address(host)))
     }
 
     /// The page of the tenant API's metrics.
     pub fn api_metrics(&self) -> String {
-        page(&format!("http://127.0.0.1:{}/metrics", self.hosts + 2998))
+        self.metrics("api")
     }
 
     /// What one run of `wheelhouse-host` printed; panics if it failed.

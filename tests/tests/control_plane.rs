@@ -52,3 +52,5 @@ mod usage_history;
 mod versions;
 #[path = "control_plane/visibility/mod.rs"]
 mod visibility;
+#[path = "control_plane/year/main.rs"]
+mod year;

@@ -8,7 +8,7 @@ mod log;
 mod losses;
 mod metrics;
 mod operator;
-mod prometheus;
+pub mod prometheus;
 mod support;
 mod usage;
 

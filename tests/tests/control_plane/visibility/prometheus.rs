@@ -18,14 +18,14 @@ const RULES: &str = "WHEELHOUSE_KUBE_PROMETHEUS_RULES";
 
 const PODS: &str = "/api/v1/namespaces/default/pods";
 
-struct Prometheus {
+pub struct Prometheus {
     address: String,
     process: Child,
     _folder: TempDir,
 }
 
 impl Prometheus {
-    fn start(program: &Path, jobs: &[Value], groups: &[Value]) -> Self {
+    pub fn start(program: &Path, jobs: &[Value], groups: &[Value]) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let config = json!({"global": {"scrape_interval": "3s", "scrape_timeout": "3s"}, "rule_files": ["rules.yaml"], "scrape_configs": jobs});
         std::fs::write(folder.path().join("prometheus.yml"), config.to_string()).unwrap();
@@ -37,7 +37,7 @@ impl Prometheus {
     }
 
     /// The series that an instant query returns; empty while Prometheus starts.
-    fn query(&self, expression: &str) -> Vec<Value> {
+    pub fn query(&self, expression: &str) -> Vec<Value> {
         let (query, url) = (format!("query={expression}"), format!("http://{}/api/v1/query", self.address));
         let ran =
             Command::new("curl").args(["--disable", "--silent", "--noproxy", "*", "--max-time", "10", "--data-urlencode", &query, &url]).output();

@@ -1,0 +1,117 @@
+//! The tenants' work: accounts whose clusters come and go, and one account whose clusters stay.
+//!
+//! Work is counted, and paced by a schedule. So every fifth does the same, and catches up after a fault.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use futures::{StreamExt, stream};
+use http::Method;
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+use tokio::time::{Interval, interval};
+use wheelhouse_tests::Service;
+
+use super::caller::{Caller, Failures};
+use super::plan::Contents;
+use super::standing::Standing;
+
+/// Accounts at work at once.
+const ACCOUNTS_AT_ONCE: usize = 20;
+
+/// The clusters that stay, and whether each is large. An account may have five.
+const STANDING: [(&str, bool); 5] = [("large-1", true), ("large-2", true), ("large-3", true), ("small-1", false), ("small-2", false)];
+
+pub struct Tenants {
+    /// The tenant API's URL and CA, as in a kubeconfig.
+    server: Value,
+    pub failures: Failures,
+    /// The IDs of the deleted clusters and accounts.
+    pub deleted: Mutex<Vec<String>>,
+}
+
+impl Tenants {
+    pub fn of(service: &Service) -> Self {
+        let config: Value = serde_json::from_slice(&std::fs::read(service.visitor("year").config().join("wheelhouse/config.json")).unwrap()).unwrap();
+        let ca = config["profiles"][config["current"].as_str().unwrap()]["ca"].as_str().unwrap();
+        let server = json!({"server": service.api_url(), "certificate-authority-data": STANDARD.encode(ca)});
+        Self { server, failures: Failures::default(), deleted: Mutex::default() }
+    }
+
+    pub async fn create_standing(&self, large: Contents) -> Vec<Arc<Standing>> {
+        let (_, account) = self.sign_up("standing").await;
+        let create = async |(name, is_large)| {
+            let (_, mut caller) = self.create_cluster(&account, name).await;
+            caller.is_large = is_large;
+            Arc::new(Standing::fill(caller, if is_large { large } else { Contents::SMALL }).await)
+        };
+        futures::future::join_all(STANDING.map(create)).await
+    }
+
+    /// Each of the accounts signs up, has its share of the clusters one after another, and leaves.
+    pub async fn churn(self: Arc<Self>, accounts: Range<usize>, clusters: usize, length: Duration) {
+        let (schedule, count) = (tokio::sync::Mutex::new(interval(length / clusters as u32)), accounts.len());
+        let share = |account: usize| (clusters + account % count) / count;
+        stream::iter(accounts).for_each_concurrent(ACCOUNTS_AT_ONCE, |account| self.live(account, share(account), &schedule)).await;
+    }
+
+    async fn live(&self, number: usize, clusters: usize, schedule: &tokio::sync::Mutex<Interval>) {
+        let (id, account) = self.sign_up(&format!("account-{number}")).await;
+        for left in (0..clusters).rev() {
+            schedule.lock().await.tick().await;
+            // A pipeline uses the same name each time.
+            let (id, cluster) = self.create_cluster(&account, "ci").await;
+            deploy(&cluster).await;
+            self.deleted.lock().push(id);
+            // The last one goes with its account.
+            if left > 0 {
+                account.call(Method::DELETE, "/v1/clusters/ci", &Value::Null, Some(404)).await;
+                account.until("/v1/clusters/ci", "deleted", Value::is_null).await;
+            }
+        }
+        account.call(Method::DELETE, "/v1/tenants/me", &Value::Null, Some(401)).await;
+        self.deleted.lock().push(id);
+    }
+
+    async fn sign_up(&self, name: &str) -> (String, Caller) {
+        let request = json!({"name": name, "email": format!("{name}@example.com")});
+        let account = self.api(name, "").call(Method::POST, "/v1/tenants", &request, None).await;
+        (text(&account["id"]), self.api(name, &text(&account["apiKey"]["key"])))
+    }
+
+    async fn create_cluster(&self, account: &Caller, name: &str) -> (String, Caller) {
+        let path = format!("/v1/clusters/{name}");
+        account.create("/v1/clusters", &json!({"name": name})).await;
+        let id = text(&account.until(&path, "ready", |cluster| cluster["state"] == "Ready").await["id"]);
+        let credential = account.call(Method::POST, &format!("{path}/kubeconfigs"), &json!({}), None).await;
+        let cluster = Caller::new(&format!("{name} ({id})"), &text(&credential["kubeconfig"]), &self.failures);
+        (id, cluster)
+    }
+
+    fn api(&self, account: &str, key: &str) -> Caller {
+        let kubeconfig = json!({
+            "current-context": "api",
+            "contexts": [{"name": "api", "context": {"cluster": "api", "user": "api"}}],
+            "clusters": [{"name": "api", "cluster": self.server}],
+            "users": [{"name": "api", "user": {"token": key}}],
+        });
+        Caller::new(account, &kubeconfig.to_string(), &self.failures)
+    }
+}
+
+/// Uses the store, the controllers and the audit log of a new cluster.
+async fn deploy(cluster: &Caller) {
+    let metadata = json!({"name": "web", "labels": {"app": "web"}});
+    let template = json!({"metadata": metadata, "spec": {"containers": [{"name": "web", "image": "web"}]}});
+    let deployment = json!({"metadata": metadata, "spec": {"selector": {"matchLabels": metadata["labels"]}, "template": template}});
+    cluster.create("/api/v1/namespaces/default/secrets", &json!({"metadata": metadata, "stringData": {"password": "only-for-tests"}})).await;
+    cluster.create("/apis/apps/v1/namespaces/default/deployments", &deployment).await;
+    cluster.until("/api/v1/namespaces/default/pods", "filled", |pods| pods["items"][0].is_object()).await;
+}
+
+fn text(value: &Value) -> String {
+    value.as_str().expect("the response has this field").to_owned()
+}
