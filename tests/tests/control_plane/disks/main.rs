@@ -8,6 +8,7 @@
 mod files;
 mod full;
 mod hosts;
+mod hung;
 mod model;
 mod mount;
 mod restore;
