@@ -30,7 +30,7 @@ async fn seaweedfs_lacks_nothing_until_versioning_is_turned_on() {
     let (folder, ports) = (tempfile::tempdir().unwrap(), free_ports::<8>());
     let mut weed = Command::new(program);
     weed.args(["server", "-s3", "-dir=.", "-ip=127.0.0.1", "-master.telemetry=false", "-s3.port.iceberg=0"]);
-    // Without peers, the master skips its election.
+    // Without peers, the master skips its election. It still holds the first upload for 15 s, for volume servers to join.
     weed.args(["-master.peers=none", "-filer.localSocket=filer.sock", "-s3.localSocket=s3.sock"]);
     let flags = ["s3", "master", "volume", "filer"].into_iter().flat_map(|part| [format!("-{part}.port"), format!("-{part}.port.grpc")]);
     weed.args(flags.zip(ports).map(|(flag, port)| format!("{flag}={port}")));
