@@ -181,7 +181,7 @@ fn deleted_cluster_is_undeleted_once(owner: &Owner, stranger: &Https, service: &
     });
     let listed = |api: &Https| api.get("/v1/deleted-clusters").json()["items"].as_array().map_or(0, Vec::len);
     until("both can be undeleted", SOON, || (listed(&owner.api) == 2).then_some(()));
-    let page = |query: &str| owner.api.get(&format!("/v1/deleted-clusters{query}")).json();
+    let page = |query: &str| owner.api.get(format!("/v1/deleted-clusters{query}")).json();
     let (all, first) = (page(""), page("?limit=1"));
     let second = page(&format!("?limit=1&continue={}", first["continue"].as_str().expect("a token")));
     assert_eq!((&first["items"], second), (&json!([all["items"][0]]), json!({"items": [all["items"][1]]})));
