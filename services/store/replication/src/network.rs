@@ -130,6 +130,14 @@ fn is_bulk(request: &AppendRequest, unanswered: usize) -> bool {
     entry_bytes(request) > limit || unanswered > 2 * BULK_BYTES
 }
 
+/// Awaits the calls in their order, many at a time.
+///
+/// The first goes alone. Until Raft has seen a success, it sleeps out its backoff before each one, and the follower would lag that long.
+fn pipelined<F: Future>(calls: impl Stream<Item = F> + Unpin) -> impl Stream<Item = F::Output> {
+    // Raft's requests may end before the first, and must not be polled after that.
+    stream::once(calls.fuse().into_future()).flat_map(|(first, rest)| stream::iter(first).buffered(1).chain(rest.buffered(PIPELINE)))
+}
+
 fn call_failed(error: CallError) -> RpcError {
     match error {
         CallError::NotDone(_) => RPCError::Unreachable(Unreachable::new(&error)),
@@ -168,8 +176,7 @@ impl RaftNetworkV2<TypeConfig> for Link {
             let is_announced = number > 0 && request.entries.is_empty() && link.announce_commit(&request, via);
             std::future::ready((!is_announced).then(|| link.append(&request, via).inspect(move |_| drop(permit))))
         });
-        // The first request goes alone. Until Raft has seen a success, it sleeps out its backoff before each one, and the follower would lag that long.
-        let answers = stream::once(answers.into_future()).flat_map(|(first, rest)| stream::iter(first).buffered(1).chain(rest.buffered(PIPELINE)));
+        let answers = pipelined(answers);
         // The first answer that is not a plain success ends the stream; what was sent behind it is answered with conflicts that nobody needs.
         let answers = answers.scan(false, |ended, answer| {
             let has_ended = std::mem::replace(ended, !matches!(&answer, Ok(Ok(_))));
@@ -217,5 +224,18 @@ impl RaftNetworkV2<TypeConfig> for Link {
     async fn transfer_leader(&mut self, request: TransferRequest, option: RPCOption) -> Result<TransferResponse, RpcError> {
         let answer = self.call(Operation::TransferLeader, &|w| encode::write_transfer_request(w, &request), option.hard_ttl()).await?;
         encode::read_transfer_response(answer).map_err(malformed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn requests_that_have_ended_are_not_polled_again() {
+        for count in 0..3 {
+            let calls = stream::unfold(0, move |sent| std::future::ready((sent < count).then(|| (std::future::ready(sent), sent + 1))));
+            assert_eq!(pipelined(calls).collect::<Vec<_>>().await, Vec::from_iter(0..count));
+        }
     }
 }
