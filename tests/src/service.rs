@@ -371,6 +371,12 @@ impl Drop for Service {
             }
         }
         self.stop();
+        // A task's panic ends no process, and may fail no request.
+        for log in std::fs::read_dir(self.data().join("logs")).into_iter().flatten().flatten().filter(|_| !std::thread::panicking()) {
+            let text = String::from_utf8_lossy(&std::fs::read(log.path()).unwrap_or_default()).into_owned();
+            let panic: Vec<&str> = text.lines().skip_while(|line| !line.contains(") panicked at ")).take(20).collect();
+            assert!(panic.is_empty(), "{} has a panic:\n{}", log.path().display(), panic.join("\n"));
+        }
     }
 }
 
