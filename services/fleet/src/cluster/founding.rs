@@ -7,18 +7,25 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use wheelhouse_base::Timestamp;
+use wheelhouse_base::{ReplicaId, Timestamp};
 use wheelhouse_kinds::fleet::ControlPlaneReplica;
+use wheelhouse_kinds::fleet::cluster::Member;
 use wheelhouse_kinds::fleet::control_plane_replica::Role;
 
-use super::{Subject, replicas};
+use super::{Subject, replicas, restores};
 
 /// A group usually starts within half a second. This covers a founder whose host is Ready and cannot be reached.
 const FOUNDER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Whether the group has not started yet, so that its members must not change.
 pub(super) fn is_pending(subject: &Subject<'_>) -> bool {
-    founder(subject).is_some()
+    founder(subject).is_some() || subject.cluster.spec.members.iter().any(|member| will_found(subject, member))
+}
+
+/// Whether a member's replica is created as the founder. The group is founded once: by its first replica, while no replica has ever been there.
+pub(super) fn will_found(subject: &Subject<'_>, member: &Member) -> bool {
+    let never_ran = subject.cluster.status.as_ref().is_none_or(|status| status.members.iter().all(|m| !m.voter) && status.proven.is_empty());
+    subject.replicas.is_empty() && never_ran && member.replica_id == ReplicaId(restores::after_replica_id(&subject.cluster) + 1)
 }
 
 /// Whether a suspended cluster that has never run must start its stores, so that a replica can move.

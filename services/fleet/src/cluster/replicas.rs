@@ -131,10 +131,7 @@ fn spec(subject: &Subject<'_>, member: &Member, founder: bool) -> ReplicaSpec {
 }
 
 fn create(subject: &Subject<'_>, member: &Member, settings: &ClusterSettings) -> Operation {
-    // The group is founded once: by its first replica, while no replica has ever been there.
-    let never_ran =
-        subject.replicas.is_empty() && subject.cluster.status.as_ref().is_none_or(|s| s.members.iter().all(|m| !m.voter) && s.proven.is_empty());
-    let founder = never_ran && member.replica_id == ReplicaId(restores::after_replica_id(&subject.cluster) + 1);
+    let founder = founding::will_found(subject, member);
     let name = ControlPlaneReplica::object_name(&subject.id, member.replica_id);
     let mut replica: ControlPlaneReplica = Object::new("ControlPlaneReplica", SYSTEM_NAMESPACE, &name, spec(subject, member, founder));
     replica.metadata.finalizers = Some(vec![FINALIZER.to_owned()]);

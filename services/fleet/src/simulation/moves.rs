@@ -27,6 +27,18 @@ fn evacuation_fills_empty_hosts_evenly_in_turns_also_across_a_change_of_leader()
 }
 
 #[test]
+fn new_cluster_starts_although_its_first_host_is_evacuated_before_it_has_replicas() {
+    let mut service = Service::new(4, 3);
+    let key = service.add_clusters(1, 3).remove(0);
+    let members: Vec<_> = (0..3).map(|number| json!({"replicaID": number + 1, "host": host_name(number)})).collect();
+    assert!(service.api.patch(CLUSTERS, &key, json!({"spec": {"members": members, "lastReplicaID": 3}})));
+    service.evacuate("h000");
+    service.run(30);
+    assert!(service.all_are_whole());
+    assert_eq!(service.members().into_keys().collect::<Vec<_>>(), ["h001", "h002", "h003"]);
+}
+
+#[test]
 fn host_that_finishes_no_copy_is_passed_over() {
     let mut service = with_spares(16, 2);
     service.stuck.insert(host_name(3));
