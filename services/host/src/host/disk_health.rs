@@ -11,6 +11,7 @@
 //! slow, all hosts serve slowly and no replica is rebuilt. The reports come from the witness, which needs neither a disk nor the system cluster.
 //! Replicas keep voting, and the fleet replaces them like those of a dead host.
 
+mod eviction;
 mod verdict;
 
 use std::sync::Arc;
@@ -33,15 +34,9 @@ pub(crate) const DISK_STALLED: &str = "DiskStalled";
 /// An idle disk is synced this often, so that its hang is known before a client meets it.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Time for connections and watches to notice a drain.
-const DRAIN_TIME: Duration = Duration::from_secs(1);
-
-/// Between attempts to move away what has returned or could not leave. A transfer that fails delays writes.
-const EVICTION_PAUSE: Duration = Duration::from_secs(10);
-
 /// Runs until stopped.
 pub(crate) async fn watch(host: Arc<Host>, witness: Arc<Witness>, thresholds: Thresholds, mut stop: Stop) {
-    stop.or(async { tokio::join!(judge(&host, &witness, thresholds), evict(&host)) }).await;
+    stop.or(async { tokio::join!(judge(&host, &witness, thresholds), eviction::evict(&host, &witness)) }).await;
 }
 
 /// Kills the process once a write has hung for the stall time. For a host that is stopping, and would otherwise wait for ever.
@@ -75,7 +70,11 @@ async fn judge(host: &Host, witness: &Witness, thresholds: Thresholds) {
         }
         gauge.set(f64::from(slowness.is_stalled()));
         witness.set_disk_slow(slowness.is_slow());
-        publish(host, slowness.state(witness.other_disks()));
+        let state = slowness.state(witness.other_disks());
+        let system_gives_way = state != DiskState::Serving && eviction::system_can_give_way(host, witness);
+        host.serving.set_avoided(system_gives_way);
+        host.audit.set_disk_slow(system_gives_way);
+        publish(host, state);
         sleep(TICK).await;
     }
 }
@@ -96,31 +95,5 @@ fn publish(host: &Host, state: DiskState) {
     if state == DiskState::Stalled {
         tracing::warn!("host is not ready until its disk recovers; moving its clients and leaderships to other hosts");
     }
-    host.serving.set_avoided(state != DiskState::Serving);
-    host.audit.set_disk_slow(state != DiskState::Serving);
     host.replica_changed();
-}
-
-async fn evict(host: &Host) {
-    let mut vitals = host.vitals.subscribe();
-    while vitals.wait_for(|vitals| vitals.disk == DiskState::Stalled).await.is_ok() {
-        tokio::join!(host.groups.hand_over(), close_connections(host));
-        sleep(EVICTION_PAUSE).await;
-    }
-}
-
-/// Clients reconnect, and endpoints choose other replicas. The drain ends again, because a cluster may have no other replica.
-async fn close_connections(host: &Host) {
-    let mut servers = host.servers();
-    // Those that drain already do so for another reason.
-    servers.retain(|server| !*server.draining().borrow());
-    for server in &servers {
-        server.drain();
-    }
-    sleep(DRAIN_TIME).await;
-    if !host.vitals.borrow().draining {
-        for server in &servers {
-            server.resume();
-        }
-    }
 }

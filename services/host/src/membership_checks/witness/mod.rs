@@ -164,6 +164,11 @@ impl Witness {
         Peers { healthy: disks.len() - slow, slow }
     }
 
+    /// The other hosts that answer, and whose disks are not slow.
+    pub(crate) fn healthy_disks(&self) -> BTreeSet<HostName> {
+        self.slow_disks.lock().iter().filter(|(_, is_slow)| !**is_slow).map(|(host, _)| host.clone()).collect()
+    }
+
     /// A host that has seen a later state of this disk.
     pub fn objector(&self) -> Option<HostName> {
         self.objector.borrow().clone()
