@@ -452,7 +452,7 @@ async fn watch_over(host: Arc<Host>, replica: Arc<Replica>, state: watch::Sender
             }
             leading = Some((now.term, tasks));
         }
-        let is_far_behind = *far_behind.borrow_and_update();
+        let is_far_behind = *far_behind.borrow_and_update() && !now.here;
         // The clients of a replica that stays far behind are better off elsewhere too.
         match (now.leader.filter(|_| !is_far_behind), leaderless) {
             (None, None) => leaderless = Some(Instant::now()),
