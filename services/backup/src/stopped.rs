@@ -14,7 +14,7 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
-use wheelhouse_archive::Archive;
+use wheelhouse_archive::{Archive, shortened};
 use wheelhouse_base::{ClusterId, Revision};
 use wheelhouse_client::{Client, ListOptions, PatchKind};
 use wheelhouse_fleet::cluster::archiving;
@@ -22,7 +22,7 @@ use wheelhouse_fleet::cluster::custody::Owner;
 use wheelhouse_fleet::effects::unwrap_bundle;
 use wheelhouse_fleet::names::CLUSTER_LABEL;
 use wheelhouse_kinds::fleet::cluster::ClusterSpec;
-use wheelhouse_kinds::fleet::cluster::backup::{DELETED_LABEL, DeletedCluster, OriginKind};
+use wheelhouse_kinds::fleet::cluster::backup::{DELETED_LABEL, DeletedCluster, OriginKind, UNDELETE_WINDOW};
 use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
 use wheelhouse_kinds::fleet::control_plane_replica::ClusterRef;
 use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica, GROUP, SYSTEM_NAMESPACE, VERSION, annotations};
@@ -138,7 +138,9 @@ impl Checker<'_> {
 
     /// The label makes the tenant API list the offer. Without it, the ConfigMap stays for the day that the bucket is put back.
     async fn check_deleted(&self, id: &ClusterId, owner: Owner, secret: &Value, rota: &mut Rota) -> anyhow::Result<()> {
-        if !rota.is_due(id, None) {
+        // The purge may be at work, and keys that were sealed again meanwhile would stay for good.
+        let has_expired = owner.deleted_at.is_some_and(|at| self.service.clock.now().since(at) >= shortened(UNDELETE_WINDOW));
+        if has_expired || !rota.is_due(id, None) {
             return Ok(());
         }
         let (config_maps, name) = (self.system.api("", "v1", "configmaps", &owner.namespace), DeletedCluster::config_map_name(id));
