@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use futures::future::try_join_all;
-use wheelhouse_archive::{ArchiveError, Bucket};
+use wheelhouse_archive::{ArchiveError, Bucket, shortened};
 use wheelhouse_base::Timestamp;
 use wheelhouse_runtime::boxed::BoxFuture;
 
@@ -84,7 +84,7 @@ impl Log {
         let catalog = Catalog::of_listing(&folder, &listing);
         let expiry = catalog.expire(max_bytes, now);
         let mut expired: BTreeSet<String> = expiry.expired.iter().map(|object| format!("{folder}/{object}")).collect();
-        let revisions = outdated_revisions(&folder, &listing).into_iter().filter(|(_, since)| since.plus(MERGED_STAY_FOR) <= now);
+        let revisions = outdated_revisions(&folder, &listing).into_iter().filter(|(_, since)| since.plus(shortened(MERGED_STAY_FOR)) <= now);
         expired.extend(revisions.map(|(revision, _)| revision.name.clone()));
 
         let grown_at = catalog.pieces.last().map(Piece::stored);
