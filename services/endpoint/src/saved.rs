@@ -17,6 +17,9 @@ use crate::table::{Edit, Outcome, Table};
 pub(crate) const FILE: &str = "routes.json";
 const JOURNAL: &str = "routes.journal";
 
+/// A table below this size is cheap to rewrite. It has about 300 clusters.
+const SMALL_TABLE_BYTES: usize = 64 << 10;
+
 /// Applies the journal to `table`, which was read from `text`. A crash may have cut the journal short; the table is then only older.
 pub(crate) fn replay(data_dir: &Path, text: &[u8], table: &mut Table) {
     let journal = std::fs::read(data_dir.join(JOURNAL)).unwrap_or_default();
@@ -40,6 +43,8 @@ struct Unsaved {
     lines: Vec<u8>,
     /// The bytes that the journal may take after `lines`. `None` if the whole table is due, as after a start or a failed write.
     room: Option<usize>,
+    /// The size of `routes.json`.
+    table_bytes: usize,
 }
 
 impl Unsaved {
@@ -75,6 +80,14 @@ impl Saver {
         self.unsaved.lock().set_room(None);
     }
 
+    /// Removes the IDs of deleted clusters from the files with the next save, if that is cheap. Otherwise they go with the journal.
+    pub fn drop_deleted(&self) {
+        let mut unsaved = self.unsaved.lock();
+        if unsaved.table_bytes < SMALL_TABLE_BYTES {
+            unsaved.set_room(None);
+        }
+    }
+
     /// Writes what is unsaved, and returns the number of bytes. It blocks, and calls must not overlap.
     pub fn save(&self, table: &RwLock<Table>) -> io::Result<usize> {
         let lines = {
@@ -100,7 +113,10 @@ impl Saver {
         {
             let mut unsaved = self.unsaved.lock();
             let room = text.len().checked_sub(unsaved.lines.len());
+            // A whole table may have become due meanwhile.
+            let room = unsaved.room.and(room);
             unsaved.set_room(room);
+            unsaved.table_bytes = text.len();
         }
         let new = self.data_dir.join("routes.json.new");
         let mut file = File::create(&new)?;

@@ -242,6 +242,9 @@ impl Follow {
             let mut table = self.endpoint.table.write();
             let outcome = update(&mut table).ok_or_else(|| io::Error::other("the change refers to a report that the table lacks"))?;
             self.saver.note(&outcome.edits);
+            if !outcome.gone.is_empty() {
+                self.saver.drop_deleted();
+            }
             outcome
         };
         self.count();

@@ -162,6 +162,17 @@ fn a_journal_counts_up_to_its_damage_and_only_for_its_own_table() {
 }
 
 #[test]
+fn only_a_small_table_is_rewritten_for_a_deleted_cluster() {
+    let rewrites = |clusters| {
+        let service = Service::new(3, clusters);
+        let whole = service.save();
+        service.saver.drop_deleted();
+        service.save() == whole
+    };
+    assert_eq!([rewrites(10), rewrites(1000)], [true, false]);
+}
+
+#[test]
 fn a_failed_write_is_followed_by_a_whole_table() {
     let mut service = Service::new(3, 10);
     service.save();
