@@ -126,7 +126,7 @@ pub(super) fn decide(subject: &Subject<'_>, ledger: &mut Ledger, has_turn: bool)
 /// Orders the members of the waiting clusters whose hosts have room. A cluster leaves the queue once the view shows them.
 pub(super) fn serve_queue(view: &View, settings: &Settings, cx: &Context<'_>, ledger: &mut Ledger) -> Plan {
     let mut plan = Plan::default();
-    // A plan ends at its first failure. That cluster goes on by its own key, so that it cannot block the others.
+    // A failed write stops the rest of a plan. So the cluster whose write was refused leaves the queue, and retries in its own reconcile.
     let mut was_refused = cx.failure.is_some_and(|failure| failure.code != 409);
     // One refusal answers for all clusters that wait for the same host.
     let mut taken: BTreeSet<HostName> = BTreeSet::new();

@@ -70,7 +70,8 @@ impl Slowness {
         }
     }
 
-    /// What other hosts are told. It is true before this host gives way, so disks that slow down together see each other in time.
+    /// Whether to report this disk as slow to other hosts. It is true from the first slow sample, before this host turns clients away.
+    /// If all disks slow down together, each host learns that in time to keep serving.
     pub fn is_slow(&self) -> bool {
         !self.level.is_zero()
     }

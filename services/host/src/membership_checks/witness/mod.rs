@@ -153,7 +153,7 @@ impl Witness {
         skew::ahead_of_median(self.ahead_of.lock().values().copied())
     }
 
-    /// Sets what other hosts are told about this host's disk.
+    /// Sets `slow_disk` in this host's responses to other hosts.
     pub(crate) fn set_disk_slow(&self, is_slow: bool) {
         self.is_disk_slow.store(is_slow, Ordering::Relaxed);
     }
