@@ -42,6 +42,8 @@ pub struct Applied {
     pub mtu: u32,
     /// A sentence for each pod CIDR that one of the machine's own routes is in the way of.
     pub conflicts: Vec<String>,
+    /// The nodes of those pod CIDRs.
+    pub unrouted: Vec<String>,
 }
 
 /// Makes bridge, tunnel and routes what `me` and `others` ask for, except where they would take over a route of the machine.
@@ -59,12 +61,13 @@ pub fn apply(me: &NodeNetwork, others: &[NodeNetwork], config: &Config) -> Resul
         let _ = std::fs::remove_file(config.cni_directory.join(FILE));
         return Err(NetworkError::Overlap(conflict));
     }
-    let mut conflicts = Vec::new();
+    let (mut conflicts, mut unrouted) = (Vec::new(), Vec::new());
     let mut fabric = fabric::plan(me, others, &links(&shown, None, &me.addresses), config.routing);
     for (node, pods) in others.iter().flat_map(|node| node.pod_cidrs.iter().map(move |pods| (node, pods))) {
         if let Some(conflict) = conflict(node, pods) {
             fabric.routes.remove(pods);
             conflicts.push(conflict);
+            unrouted.push(node.name.clone());
         }
     }
     let mtu = mtu::choose(config.mtu, me, &shown);
@@ -86,7 +89,7 @@ pub fn apply(me: &NodeNetwork, others: &[NodeNetwork], config: &Config) -> Resul
     if fabric.tunnel.is_some() {
         here.bridge(&fabric.forwarding_lines(&present_forwarding(&here)?))?;
     }
-    Ok(Applied { mtu, conflicts })
+    Ok(Applied { mtu, conflicts, unrouted })
 }
 
 /// Networks that contain one of `addresses`, on the link `name` or on any.

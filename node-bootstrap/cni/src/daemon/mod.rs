@@ -310,12 +310,12 @@ impl Network {
             }
         }
         let others: Vec<NodeNetwork> = nodes.values().cloned().collect();
-        let neighbours = report::neighbours(&me.name, &others);
         let (config, own) = (self.config.clone(), me.clone());
         // Programs are waited for on a thread for that; there is one call at a time.
         let done = tokio::task::spawn_blocking(move || kernel::apply(&own, &others, &config)).await;
         let applied = done.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))?;
         kernel::write_configuration(&self.config, &me.pod_cidrs, applied.mtu)?;
+        let neighbours = report::neighbours(&me.name, nodes.values(), &applied.unrouted);
         self.report.send_replace(Report { pod_cidrs: me.pod_cidrs, failure: None, conflicts: applied.conflicts, neighbours });
         Ok(())
     }

@@ -22,10 +22,12 @@ pub struct Report {
 }
 
 /// The nodes that follow `own` by name, in a circle, so that each node is tested by only a few others. `nodes` must be sorted by name.
-pub(super) fn neighbours(own: &str, nodes: &[NodeNetwork]) -> Vec<NodeNetwork> {
-    let (before, after) = nodes.split_at(nodes.partition_point(|node| node.name.as_str() < own));
-    let is_routed = |node: &&NodeNetwork| node.name != own && !node.addresses.is_empty() && !node.pod_cidrs.is_empty();
-    after.iter().chain(before).filter(is_routed).take(NEIGHBOURS).cloned().collect()
+/// Those in `unrouted` are left out, because a conflict already says why they do not answer.
+pub(super) fn neighbours<'a>(own: &str, nodes: impl IntoIterator<Item = &'a NodeNetwork>, unrouted: &[String]) -> Vec<NodeNetwork> {
+    let is_routed =
+        |node: &&NodeNetwork| node.name != own && !node.addresses.is_empty() && !node.pod_cidrs.is_empty() && !unrouted.contains(&node.name);
+    let (before, after): (Vec<_>, Vec<_>) = nodes.into_iter().filter(is_routed).partition(|node| node.name.as_str() < own);
+    after.into_iter().chain(before).take(NEIGHBOURS).cloned().collect()
 }
 
 #[cfg(test)]
@@ -33,13 +35,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_next_three_nodes_with_a_pod_cidr_are_the_neighbours() {
+    fn the_next_three_nodes_with_a_route_are_the_neighbours() {
         let node = |name: &str| NodeNetwork {
             name: name.into(),
             addresses: vec![[192, 0, 2, 1].into()],
             pod_cidrs: "10.244.0.0/24".parse().ok().filter(|_| name != "f").into_iter().collect(),
         };
-        let chosen = neighbours("d", &["a", "b", "c", "d", "e", "f"].map(node));
-        assert_eq!(chosen.iter().map(|node| node.name.as_str()).collect::<Vec<_>>(), ["e", "a", "b"]);
+        let nodes = ["a", "b", "c", "d", "e", "f"].map(node);
+        let chosen = |unrouted: &[String]| neighbours("d", &nodes, unrouted).into_iter().map(|node| node.name).collect::<Vec<_>>();
+        assert_eq!(chosen(&[]), ["e", "a", "b"]);
+        assert_eq!(chosen(&["a".into()]), ["e", "b", "c"]);
     }
 }
