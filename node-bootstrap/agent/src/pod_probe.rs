@@ -106,8 +106,12 @@ impl<'a> PodProbe<'a> {
         self.run_within(SANDBOX_TIMEOUT).await
     }
 
-    /// Like [`Self::run`], with another limit for the sandbox's start.
-    pub async fn run_within(&self, limit: Duration) -> Result<(), Fault> {
+    /// Like [`Self::run`], but the sandbox has as long to start as a pod's, which the runtime's client limits.
+    pub async fn run_patiently(&self) -> Result<(), Fault> {
+        self.run_within(Duration::MAX).await
+    }
+
+    async fn run_within(&self, limit: Duration) -> Result<(), Fault> {
         let _turn = self.turn.lock().await;
         let result = self.check(limit).await;
         self.remove_sandboxes().await;

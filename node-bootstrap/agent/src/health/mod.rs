@@ -79,9 +79,11 @@ impl Health<'_> {
             if let Some(verdict) = verdict {
                 self.announce(verdict, unavailable);
             }
-            // A conflicting route already says why those nodes do not answer.
-            let namespace = pods.working_namespace().filter(|_| report.conflicts.is_empty());
-            findings.extend(neighbours.check(namespace, &report.neighbours).await);
+            findings.extend(neighbours.check(pods.working_namespace(), &report.neighbours).await);
+            findings.extend(pods.omission().map(|error| Finding {
+                reason: "CheckSkipped",
+                message: format!("connections between this node's pods are not checked: {error:#}"),
+            }));
             publish(degraded, findings);
             let changed = async { reports.wait_for(|new| *new != report).await.is_ok() || std::future::pending().await };
             let period = if unavailable.borrow().is_some() { PERIOD } else { STARTING_PERIOD };

@@ -1,6 +1,7 @@
 //! The checks that stay on this machine: a name, a Service, another pod and a sandbox.
 
 use std::fs::File;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,9 +23,11 @@ const LASTING: Duration = Duration::from_secs(12);
 const SANDBOX_PERIOD: Duration = Duration::from_secs(15 * 60);
 /// At least this long between sandboxes on a node whose pods keep failing.
 const SANDBOX_PAUSE: Duration = Duration::from_secs(10);
-/// What the kubelet gives a pod's. With less, a slow machine on which pods work would never be Ready.
-const SANDBOX_TIMEOUT: Duration = Duration::from_secs(240);
+/// How long one round waits for a sandbox. The attempt goes on afterwards, or a slow machine on which pods work would never be Ready.
+const SANDBOX_WAIT: Duration = Duration::from_secs(5);
 const API_TIMEOUT: Duration = Duration::from_secs(5);
+
+type Attempt<'a> = Pin<Box<dyn Future<Output = Result<(), Fault>> + Send + 'a>>;
 
 pub enum Verdict {
     Work,
@@ -35,8 +38,8 @@ pub enum Verdict {
 
 struct Namespaces {
     client: Arc<File>,
-    /// `None` if it could not be attached, as in a pod CIDR that is full. That is no fault of the running pods.
-    server: Option<Arc<File>>,
+    /// An error if it could not be attached, as in a pod CIDR that is full. That is no fault of the running pods.
+    server: anyhow::Result<Arc<File>>,
     pod_cidrs: Vec<Cidr>,
 }
 
@@ -47,12 +50,14 @@ pub struct Pods<'a> {
     streak: Streak,
     /// When the last sandbox was tried, how many of the kubelet's had failed by then, and its fault.
     sandbox: Option<(Instant, u64, Result<(), Fault>)>,
+    /// The sandbox that is being tried.
+    attempt: Option<Attempt<'a>>,
     has_verdict: bool,
 }
 
 impl<'a> Pods<'a> {
     pub fn new(health: &'a Health<'a>) -> Self {
-        Self { health, namespaces: None, network_works: false, streak: Streak::default(), sandbox: None, has_verdict: false }
+        Self { health, namespaces: None, network_works: false, streak: Streak::default(), sandbox: None, attempt: None, has_verdict: false }
     }
 
     /// The namespace, if the last check of the network succeeded.
@@ -60,8 +65,15 @@ impl<'a> Pods<'a> {
         self.namespaces.as_ref().filter(|_| self.network_works).map(|namespaces| Arc::clone(&namespaces.client))
     }
 
+    /// Why the connection from pod to pod is not being tried.
+    pub fn omission(&self) -> Option<&anyhow::Error> {
+        self.namespaces.as_ref()?.server.as_ref().err()
+    }
+
     /// `None` if this round proves nothing.
     pub async fn check(&mut self, report: &Report) -> Option<Verdict> {
+        // A round that does not go on with the attempt ends it, because it would keep an upgrade's probe from its turn.
+        let attempt = self.attempt.take();
         if report.pod_cidrs.is_empty() {
             // The node has no pod CIDR yet, or cannot use it.
             let failure = report.failure.as_ref()?;
@@ -69,7 +81,7 @@ impl<'a> Pods<'a> {
         }
         let network = self.check_network(report).await;
         self.network_works = network.is_ok();
-        let verdict = match if self.network_works { self.check_sandbox().await } else { network } {
+        let verdict = match if self.network_works { self.check_sandbox(attempt).await } else { network } {
             Ok(()) => {
                 self.streak.reset();
                 Verdict::Work
@@ -108,7 +120,8 @@ impl<'a> Pods<'a> {
 
     async fn check_network(&mut self, report: &Report) -> Result<(), Fault> {
         let mut namespaces = match self.namespaces.take().filter(|namespaces| namespaces.pod_cidrs == report.pod_cidrs) {
-            Some(namespaces) => namespaces,
+            Some(namespaces @ Namespaces { server: Ok(_), .. }) => namespaces,
+            Some(namespaces) => Namespaces { server: self.attach(Role::Server).await, ..namespaces },
             None => self.attach_both(report).await?,
         };
         let mut result = self.send_packets(&namespaces).await;
@@ -123,19 +136,18 @@ impl<'a> Pods<'a> {
 
     async fn send_packets(&self, Namespaces { client, server, .. }: &Namespaces) -> Result<(), Fault> {
         self.without_foreign_proxy(self.health.probe.check_network(Arc::clone(client)).await)?;
-        let Some(server) = server else { return Ok(()) };
+        let Ok(server) = server else { return Ok(()) };
         self.health.probe.check_forwarding(Arc::clone(client), Arc::clone(server)).await
     }
 
     async fn attach_both(&self, report: &Report) -> Result<Namespaces, Fault> {
-        Ok(Namespaces { client: self.attach(Role::Client).await?, server: self.attach(Role::Server).await.ok(), pod_cidrs: report.pod_cidrs.clone() })
+        let client = self.attach(Role::Client).await.map_err(after(Reached::Nothing))?;
+        Ok(Namespaces { client, server: self.attach(Role::Server).await, pod_cidrs: report.pod_cidrs.clone() })
     }
 
-    async fn attach(&self, role: Role) -> Result<Arc<File>, Fault> {
+    async fn attach(&self, role: Role) -> anyhow::Result<Arc<File>> {
         let directory = self.health.layout.cni_config();
-        let attach = move || wheelhouse_cni::probe::attach(&directory, role);
-        let attached = tokio::task::spawn_blocking(attach).await.unwrap_or_else(|error| Err(error.into()));
-        attached.map(Arc::new).map_err(|error| after(Reached::Nothing)(error.into()))
+        Ok(Arc::new(tokio::task::spawn_blocking(move || wheelhouse_cni::probe::attach(&directory, role)).await??))
     }
 
     /// A replacement of kube-proxy runs in pods, so the node must take them while Services do not work.
@@ -144,10 +156,10 @@ impl<'a> Pods<'a> {
     }
 
     /// The stock kubelet would stop the sandbox, and a chained CNI plugin may refuse it.
-    async fn check_sandbox(&mut self) -> Result<(), Fault> {
+    async fn check_sandbox(&mut self, attempt: Option<Attempt<'a>>) -> Result<(), Fault> {
         let Health { layout, probe, kubelet: Some(kubelet), .. } = self.health else { return Ok(()) };
         let failures = kubelet.runtime.sandbox_failures();
-        if self.sandbox.is_none() && probe.finds_pods().await {
+        if self.sandbox.is_none() && attempt.is_none() && probe.finds_pods().await {
             self.sandbox = Some((Instant::now(), 0, Ok(())));
         }
         let is_due = self.sandbox.as_ref().is_none_or(|(at, known_failures, result)| {
@@ -155,7 +167,13 @@ impl<'a> Pods<'a> {
             at.elapsed() >= SANDBOX_PERIOD || (is_suspect && (at.elapsed() >= SANDBOX_PAUSE || !self.has_verdict))
         });
         if is_due {
-            let result = if wheelhouse_cni::probe::is_only_plugin(&layout.cni_config()) { probe.run_within(SANDBOX_TIMEOUT).await } else { Ok(()) };
+            let try_sandbox =
+                async { if wheelhouse_cni::probe::is_only_plugin(&layout.cni_config()) { probe.run_patiently().await } else { Ok(()) } };
+            let mut attempt = attempt.unwrap_or_else(|| Box::pin(try_sandbox));
+            let Ok(result) = timeout(SANDBOX_WAIT, &mut attempt).await else {
+                self.attempt = Some(attempt);
+                return Err(after(Reached::Nothing)(anyhow::anyhow!("the container runtime is very slow, or hangs")));
+            };
             self.sandbox = Some((Instant::now(), failures, self.without_foreign_proxy(result)));
         }
         self.sandbox.as_ref().map_or(Ok(()), |(_, _, result)| result.clone())
