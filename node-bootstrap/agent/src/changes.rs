@@ -43,11 +43,6 @@ pub async fn wait(layout: &Layout, file: &NodeFile, address: Option<IpAddr>) -> 
     }
 }
 
-/// The program to start again. A package may have replaced its file.
-pub fn own_program() -> std::io::Result<PathBuf> {
-    Ok(std::env::current_exe()?.to_string_lossy().trim_end_matches(" (deleted)").into())
-}
-
 /// Asks the running agent to read its settings again, and returns whether it does.
 pub async fn request_restart(layout: &Layout) -> Result<bool, LayoutError> {
     layout.save(&request_file(layout), "")?;

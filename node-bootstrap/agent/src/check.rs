@@ -54,7 +54,8 @@ fn program((program, package): (&'static str, &str)) -> Row {
     row(program, installed(program), || format!("{program} is not installed; on Debian: apt-get install {package}"))
 }
 
-fn rows(wanted: &Wanted<'_>) -> Vec<Row> {
+/// The ports that `agent` holds, or a stock kubelet or kube-proxy that it has started, are no problem.
+fn rows(wanted: &Wanted<'_>, agent: Option<&Path>) -> Vec<Row> {
     let mut rows = vec![
         row("root", effective_uid() == Some(0), || "must run as root".to_owned()),
         Row { what: "cgroups", problem: wheelhouse_kubelet::pods::cgroup::problem().or_else(read_only_cgroups) },
@@ -68,7 +69,8 @@ fn rows(wanted: &Wanted<'_>) -> Vec<Row> {
     rows.extend(PROGRAMS.map(program));
     let proxy = wanted.own_proxy.then_some(("kube-proxy port", network::HEALTH_PORT, ""));
     for (what, port, flag) in [("kubelet port", wanted.port, "; choose another with --port")].into_iter().chain(proxy) {
-        let problem = ports::holder(port).map(|holder| format!("port {port} is in use by {holder}{flag}"));
+        let is_own = agent.is_some_and(|agent| ports::listener(port).is_some_and(|process| processes::belongs_to(&process, agent)));
+        let problem = ports::holder(port).filter(|_| !is_own).map(|holder| format!("port {port} is in use by {holder}{flag}"));
         rows.push(Row { what, problem });
     }
     let written = std::fs::create_dir_all(wanted.state).and_then(|()| {
@@ -103,7 +105,7 @@ fn effective_uid() -> Option<u32> {
 
 /// What is missing, one line each.
 pub fn problems(wanted: &Wanted<'_>) -> Vec<String> {
-    rows(wanted).into_iter().filter_map(|row| row.problem.map(|problem| format!("  {}: {problem}", row.what))).collect()
+    rows(wanted, None).into_iter().filter_map(|row| row.problem.map(|problem| format!("  {}: {problem}", row.what))).collect()
 }
 
 /// Whether the cluster can be reached, is the one that is meant, and has the same time.
@@ -188,12 +190,9 @@ fn too_old(printed: &str) -> Option<String> {
 /// `wheelhouse-node check`: prints the table and fails if something is missing.
 pub async fn command(flags: &Check) -> anyhow::Result<()> {
     let own_runtime = flags.runtime_endpoint.is_none();
-    let mut rows = rows(&Wanted { port: flags.port, own_runtime, own_proxy: true, state: &flags.place.state_dir });
     let layout = Layout::new(&flags.place);
-    if let Some(agent) = processes::agent(&layout) {
-        let holder = format!("(process {})", agent.file_name().unwrap_or_default().display());
-        rows.iter_mut().for_each(|row| drop(row.problem.take_if(|problem| problem.contains(&holder))));
-    }
+    let wanted = Wanted { port: flags.port, own_runtime, own_proxy: true, state: &flags.place.state_dir };
+    let mut rows = rows(&wanted, processes::agent(&layout).as_deref());
     rows.extend(network_rules().await);
     if let Some(endpoint) = &flags.endpoint {
         rows.extend(cluster(flags, endpoint).await);
@@ -213,6 +212,16 @@ pub async fn command(flags: &Check) -> anyhow::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_port_of_the_agent_or_of_its_child_is_no_problem() {
+        let (listener, state) = (std::net::TcpListener::bind("0.0.0.0:0").unwrap(), tempfile::tempdir().unwrap());
+        let wanted = Wanted { port: listener.local_addr().unwrap().port(), own_runtime: false, own_proxy: false, state: state.path() };
+        let is_blamed = |agent: u32| {
+            rows(&wanted, Some(Path::new(&format!("/proc/{agent}")))).iter().any(|row| row.what == "kubelet port" && row.problem.is_some())
+        };
+        assert_eq!([std::process::id(), std::os::unix::process::parent_id(), u32::MAX].map(is_blamed), [false, false, true]);
+    }
 
     #[test]
     fn what_is_wrong_is_named() {

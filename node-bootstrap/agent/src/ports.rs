@@ -1,7 +1,9 @@
 //! Who listens on a port of this machine.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+
+use crate::processes;
 
 /// The kernel's number for a socket that listens.
 const LISTEN: &str = "0A";
@@ -11,10 +13,15 @@ pub fn holder(port: u16) -> Option<String> {
     if std::net::TcpListener::bind(("0.0.0.0", port)).is_ok() {
         return None;
     }
-    let inodes: Vec<String> =
-        ["/proc/net/tcp", "/proc/net/tcp6"].iter().flat_map(|table| listening(&fs::read_to_string(table).unwrap_or_default(), port)).collect();
-    let named = inodes.iter().find_map(|inode| process_of(inode));
-    Some(named.unwrap_or_else(|| "another process".to_owned()))
+    let Some(process) = listener(port) else { return Some("another process".to_owned()) };
+    let name = fs::read_to_string(process.join("comm")).unwrap_or_default();
+    Some(format!("{} (process {})", name.trim(), process.file_name().unwrap_or_default().display()))
+}
+
+/// A process that listens on a TCP port, as a folder of `/proc`.
+pub(crate) fn listener(port: u16) -> Option<PathBuf> {
+    let inodes = |table| listening(&fs::read_to_string(table).unwrap_or_default(), port);
+    ["/proc/net/tcp", "/proc/net/tcp6"].into_iter().flat_map(inodes).find_map(|inode| process_of(&inode))
 }
 
 /// Inodes of sockets that listen on `port`, of a table as in `/proc/net/tcp`.
@@ -28,20 +35,13 @@ fn listening(table: &str, port: u16) -> Vec<String> {
     table.lines().filter_map(line).collect()
 }
 
-fn process_of(inode: &str) -> Option<String> {
+fn process_of(inode: &str) -> Option<PathBuf> {
     let link = format!("socket:[{inode}]");
     let holds = |process: &Path| {
         let handles = fs::read_dir(process.join("fd")).into_iter().flatten().flatten();
         handles.into_iter().any(|handle| fs::read_link(handle.path()).is_ok_and(|to| to.to_string_lossy() == link))
     };
-    for entry in fs::read_dir("/proc").ok()?.flatten() {
-        let Some(id) = entry.file_name().to_str().and_then(|name| name.parse::<u32>().ok()) else { continue };
-        if holds(&entry.path()) {
-            let name = fs::read_to_string(entry.path().join("comm")).unwrap_or_default();
-            return Some(format!("{} (process {id})", name.trim()));
-        }
-    }
-    None
+    fs::read_dir("/proc").ok()?.flatten().map(|entry| entry.path()).find(|process| processes::id_of(process).is_some() && holds(process))
 }
 
 #[cfg(test)]

@@ -10,6 +10,8 @@ use crate::layout::Layout;
 
 /// The agent's name as the kernel keeps it, which are 15 characters.
 const AGENT: &str = "wheelhouse-node";
+/// What the kernel appends to the path of a program whose file is gone.
+const REPLACED: &str = " (deleted)";
 /// Between looks at a process that is to end.
 const LOOK: Duration = Duration::from_millis(50);
 
@@ -34,12 +36,24 @@ pub fn agent(layout: &Layout) -> Option<PathBuf> {
     (is_agent && id != std::process::id()).then_some(process)
 }
 
-/// Whether the file of a process's program has been replaced or removed since it started.
-pub(crate) fn is_replaced(process: &Path) -> bool {
-    std::fs::read_link(process.join("exe")).is_ok_and(|program| program.to_string_lossy().ends_with(" (deleted)"))
+/// Whether a process is `parent`, or a child of it.
+pub(crate) fn belongs_to(process: &Path, parent: &Path) -> bool {
+    let status = std::fs::read_to_string(process.join("status")).unwrap_or_default();
+    let parent_id = status.lines().find_map(|line| line.strip_prefix("PPid:")?.trim().parse().ok());
+    process == parent || parent_id.is_some_and(|id| id_of(parent) == Some(id))
 }
 
-fn id_of(process: &Path) -> Option<u32> {
+/// This process's program, to start it again. A package may have replaced its file.
+pub(crate) fn own_program() -> std::io::Result<PathBuf> {
+    Ok(std::env::current_exe()?.to_string_lossy().trim_end_matches(REPLACED).into())
+}
+
+/// Whether the file of a process's program has been replaced or removed since it started.
+pub(crate) fn is_replaced(process: &Path) -> bool {
+    std::fs::read_link(process.join("exe")).is_ok_and(|program| program.to_string_lossy().ends_with(REPLACED))
+}
+
+pub(crate) fn id_of(process: &Path) -> Option<u32> {
     process.file_name()?.to_str()?.parse().ok()
 }
 

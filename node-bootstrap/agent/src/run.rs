@@ -220,7 +220,7 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
         if let Err(error) = stand_in::start(&layout).await {
             tracing::warn!(%error, "pods may lack DNS and the API address until the agent runs again");
         }
-        changes::own_program().map(Some).map_err(RunError::Upgrade)
+        processes::own_program().map(Some).map_err(RunError::Upgrade)
     };
     let mut requested = std::pin::pin!(shutdown::requested());
     let ended = tokio::select! {
