@@ -109,6 +109,9 @@ pub async fn join(flags: &Join) -> Result<(), JoinError> {
     if !file.resolv_conf.exists() {
         eprintln!("warning: {} does not exist, so pods will not get its name servers; check --resolv-conf", file.resolv_conf.display());
     }
+    if let Some(manifests) = file.manifests.as_ref().filter(|manifests| !manifests.exists()) {
+        eprintln!("warning: {} does not exist, so no static pod runs until it does; check --manifests", manifests.display());
+    }
     // The agent of a copy runs only until it has found that out.
     if let (Some(known), Some(agent)) = (&known, processes::agent(&layout))
         && !is_copy(&layout, &file, flags).await
