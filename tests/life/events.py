@@ -160,18 +160,53 @@ def check_command(life: Life) -> None:
 def network_drops_pod_addresses(life: Life) -> None:
     rules = "type filter hook postrouting priority 0; oifname eth0 ip saddr 10.244.0.0/16 drop; udp dport 8472 drop;"
     life.machine.run(f"nft 'table ip cloud {{ chain out {{ {rules} }}; }}'")
-    life.until_named("NetworkDegraded=True .*cannot reach the pod network of .*--always-tunnel")
+    # The condition has the reason of its first finding.
+    reason = "" if life.warnings else "OtherNodesUnreachable"
+    life.until_named(f"NetworkDegraded=True {reason}.*cannot reach the pod network of .*--always-tunnel")
     life.until_ready(0)
     life.machine.run("nft delete table ip cloud")
     until("the condition is cleared", lambda: "cannot reach the pod network" not in life.complaints(), NAMING_SECONDS)
 
 
+def _wrap_runc(life: Life, before_creating: str) -> Path:
+    wrapper = life.machine.disk / "bin/runc"
+    wrapper.write_text(f'#!/bin/sh\ncase " $* " in *" create "*) {before_creating} ;; esac\nexec {shutil.which("runc")} "$@"\n')
+    wrapper.chmod(0o755)
+    return wrapper
+
+
+def slow_runc(life: Life) -> None:
+    """After a reboot each sandbox takes longer than the Node may keep silent. The node must still become Ready."""
+    life.machine.cut_power()
+    called = life.machine.disk / "runc-was-called"
+    wrapper = _wrap_runc(life, f"touch {called}; sleep {NAMING_SECONDS}")
+    _boot(life)
+    until("a sandbox is started", called.exists)
+    life.until_named("NetworkUnavailable=True .*very slow")
+    life.until_ready()
+    wrapper.unlink()
+    called.unlink()
+
+
+def full_pod_cidr(life: Life) -> None:
+    """The agent starts while no address is free for its second probe."""
+    until("the database runs", life.databases)
+    prefix = life.site.get(f"nodes/{life.node}")["spec"]["podCIDR"].rpartition(".")[0]
+    record = Path(life.machine.run("grep -l wheelhouse-probe-server $(find /run/wheelhouse-node -name 'address-*')").strip())
+    fill = f"for n in $(seq 2 254); do [ -e address-{prefix}.$n ] || printf 'filler\\neth0\\n' >address-{prefix}.$n; done"
+    life.machine.run(f"cd {record.parent}; rm {record}; {fill}")
+    _restart(life)
+    life.until_named("NetworkDegraded=True .*pods are not checked.*no free address")
+    life.until_ready(0)
+    life.machine.run(f"rm $(grep -l filler {record.parent}/address-*)")
+    until("the condition is cleared", lambda: "pods are not checked" not in life.complaints(), NAMING_SECONDS)
+    closed_forwarding(life)
+
+
 def broken_runc(life: Life) -> None:
     """New sandboxes fail. The running pod is fine, and must not be evicted."""
     until("the database runs", life.databases)
-    wrapper = life.machine.disk / "bin/runc"
-    wrapper.write_text(f'#!/bin/sh\ncase " $* " in *" create "*) exit 1 ;; esac\nexec {shutil.which("runc")} "$@"\n')
-    wrapper.chmod(0o755)
+    wrapper = _wrap_runc(life, "exit 1")
     pod = life.create_pod("true")
     life.until_named("NetworkUnavailable=True .*start a pod's sandbox")
     if until("the Node takes no pods", life.taints, NAMING_SECONDS) != [_NO_NEW_PODS]:
@@ -273,6 +308,17 @@ def join_again(life: Life) -> None:
     _without_restart(life, change)
 
 
+def join_with_doubtful_flags(life: Life) -> None:
+    """Each gets a warning. With `--no-start` they are only stored, so the old settings can be put back."""
+    settings = life.machine.disk / STATE / "node.json"
+    before = settings.read_text()
+    life.machine.join("--no-start", "--mtu=1300")
+    succeeded, said = life.machine.join("--no-start", "--mtu=1310", "--resolv-conf=/etc/resolv.typo", "--manifests=/etc/manifests.typo")
+    settings.write_text(before)
+    if not succeeded or not all(re.search(f"warning: .*{cause}", said) for cause in ("MTU above", "check --resolv-conf", "check --manifests")):
+        raise Violation(f"join said: {said}")
+
+
 def full_disk(life: Life) -> None:
     """The pressure lasts for five minutes, so this ends a life."""
     used = shutil.disk_usage(life.machine.disk).used
@@ -296,10 +342,13 @@ EVENTS: list[Step] = [
     check_command,
     network_drops_pod_addresses,
     broken_runc,
+    slow_runc,
+    full_pod_cidr,
     host_port_53,
     vpn_to_a_pod_cidr,
     copy_with_new_id,
     plain_copy,
     twin_from_one_image,
     join_again,
+    join_with_doubtful_flags,
 ]
