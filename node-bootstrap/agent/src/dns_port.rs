@@ -77,7 +77,7 @@ impl Redirect {
         let mut is_loaded = false;
         loop {
             for family in self.families() {
-                is_loaded &= nft::exists(&format!("{} {TABLE}", family.keyword())).await.unwrap_or(false);
+                is_loaded &= nft::still_exists(&format!("{} {TABLE}", family.keyword())).await.unwrap_or(false);
             }
             if !is_loaded {
                 is_loaded = self.load(port).await.inspect_err(|error| tracing::warn!(%error, "failed to load the DNS rules; retrying")).is_ok();

@@ -11,6 +11,7 @@
 mod cidr;
 mod family;
 mod features;
+mod netlink;
 pub mod nft;
 mod patch;
 pub mod probe;

@@ -6,7 +6,8 @@ use std::time::Duration;
 use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
 
-use crate::{Family, Patch, Ruleset};
+pub use crate::netlink::generation;
+use crate::{Family, Patch, Ruleset, netlink};
 
 /// A full ruleset of 10,000 services loads within a second; a program that takes this long hangs.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -86,7 +87,7 @@ impl LoadedTable {
     /// Forgets what is loaded when the kernel has no such table any more. True when it was gone.
     pub async fn verify(&mut self) -> Result<bool, NftError> {
         let Some(loaded) = &self.loaded else { return Ok(false) };
-        let present = exists(&loaded.table).await?;
+        let present = still_exists(&loaded.table).await?;
         if !present {
             self.loaded = None;
         }
@@ -106,6 +107,11 @@ pub async fn remove_tables(names: &[&str]) -> Result<(), NftError> {
         }
     }
     apply(&removal).await
+}
+
+/// Like [`exists`], for periodic checks: it starts no program while the table is there.
+pub async fn still_exists(table: &str) -> Result<bool, NftError> {
+    Ok(netlink::confirms_table(table) || exists(table).await?)
 }
 
 /// Whether the kernel has this table (`ip NAME`).

@@ -333,7 +333,7 @@ impl Proxy {
     /// Notices that somebody removed a table.
     async fn verify(&mut self) {
         for family in &self.families {
-            match nft::exists(&format!("{} {TABLE}", family.keyword())).await {
+            match nft::still_exists(&format!("{} {TABLE}", family.keyword())).await {
                 Ok(true) => {}
                 Ok(false) => {
                     if self.is_loaded {

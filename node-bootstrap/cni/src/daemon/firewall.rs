@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use tokio::sync::watch;
-use wheelhouse_net::{Cidr, Family};
+use wheelhouse_net::{Cidr, Family, nft};
 use wheelhouse_runtime::Stop;
 
 use crate::programs::{ProgramError, Programs};
@@ -81,10 +81,15 @@ fn chains() -> Result<Vec<Value>, ProgramError> {
 
 /// Keeps the rules for the cluster's pod CIDRs in place until it is stopped.
 pub(super) async fn keep_open(mut pod_cidrs: watch::Receiver<Vec<Cidr>>, mut stop: Stop) {
-    let mut is_failing = false;
+    let (mut is_failing, mut seen) = (false, None);
     loop {
         let cidrs = pod_cidrs.borrow_and_update().clone();
-        let result = tokio::task::spawn_blocking(move || open(&cidrs)).await.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()));
+        // Read before the rules, so that a change during this round shows in the next.
+        let before = std::mem::replace(&mut seen, nft::generation().map(|generation| (generation, cidrs.clone())));
+        let nftables_is_open = !is_failing && seen.is_some() && seen == before;
+        let result = tokio::task::spawn_blocking(move || open(&cidrs, nftables_is_open))
+            .await
+            .unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()));
         if let (Err(error), false) = (&result, is_failing) {
             tracing::warn!(error = error as &dyn std::error::Error, "failed to accept pod traffic in iptables' FORWARD chain; retrying");
         }
@@ -97,8 +102,8 @@ pub(super) async fn keep_open(mut pod_cidrs: watch::Receiver<Vec<Cidr>>, mut sto
     }
 }
 
-fn open(pod_cidrs: &[Cidr]) -> Result<(), ProgramError> {
-    let chains = chains()?;
+fn open(pod_cidrs: &[Cidr], nftables_is_open: bool) -> Result<(), ProgramError> {
+    let chains = if nftables_is_open { Vec::new() } else { chains()? };
     for cidr in pod_cidrs {
         if let Some(chain) = forward_chain(&chains, cidr.family()) {
             open_nftables(cidr, chain["policy"] == "drop")?;
