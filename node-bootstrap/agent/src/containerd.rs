@@ -191,7 +191,8 @@ pub async fn keep(layout: Layout, file: NodeFile, runtime: Runtime, mut stop: St
     let mut watched = running(&layout);
     while stop.or(tokio::time::sleep(KEEP)).await.is_some() {
         if !watched.iter().any(|process| processes::is_replaced(process)) {
-            if runtime.version().await.is_ok() || !running(&layout).is_empty() {
+            // The cheapest question comes first.
+            if watched.iter().any(|process| process.join("exe").exists()) || runtime.version().await.is_ok() || !running(&layout).is_empty() {
                 continue;
             }
             tracing::warn!("containerd exited; restarting it");

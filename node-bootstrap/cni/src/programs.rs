@@ -51,6 +51,9 @@ impl Programs {
 
     /// Runs lines of `ip`. The first that fails ends it.
     pub fn ip(&self, lines: &str) -> Result<(), ProgramError> {
+        if lines.is_empty() {
+            return Ok(());
+        }
         self.run("ip", &["-batch", "-"], lines).map(drop)
     }
 

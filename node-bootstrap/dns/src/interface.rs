@@ -28,12 +28,13 @@ pub enum InterfaceError {
     Timeout,
 }
 
-async fn ip(arguments: &str) -> Result<(), InterfaceError> {
+/// Returns what it prints.
+async fn ip(arguments: &str) -> Result<String, InterfaceError> {
     let mut command = Command::new("ip");
-    command.args(arguments.split_whitespace()).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).kill_on_drop(true);
+    command.args(arguments.split_whitespace()).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
     let output = tokio::time::timeout(TIMEOUT, command.output()).await.map_err(|_| InterfaceError::Timeout)?.map_err(InterfaceError::Spawn)?;
     if output.status.success() {
-        return Ok(());
+        return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
     }
     Err(InterfaceError::Failed { arguments: arguments.to_owned(), message: String::from_utf8_lossy(&output.stderr).trim().to_owned() })
 }
@@ -43,7 +44,7 @@ pub async fn ensure(addresses: &[IpAddr]) -> Result<(), InterfaceError> {
     if ip(&format!("link show dev {NAME}")).await.is_err() {
         let mut made = Ok(());
         for kind in KINDS {
-            made = ip(&format!("link add {NAME} type {kind}")).await;
+            made = ip(&format!("link add {NAME} type {kind}")).await.map(drop);
             if made.is_ok() {
                 break;
             }
@@ -63,7 +64,9 @@ pub(crate) async fn keep(addresses: &[IpAddr]) {
     let mut recheck = Recheck::every(Duration::from_secs(25));
     loop {
         recheck.due().await;
-        if let Err(error) = ensure(addresses).await {
+        let shown = ip(&format!("-brief addr show dev {NAME} up")).await.unwrap_or_default();
+        let is_whole = addresses.iter().all(|address| shown.split_whitespace().any(|word| word == alone(address)));
+        if !is_whole && let Err(error) = ensure(addresses).await {
             tracing::warn!(%error, "failed to restore the DNS interface");
         }
     }
@@ -79,5 +82,5 @@ async fn delete(name: &str) -> Result<(), InterfaceError> {
     if ip(&format!("link show dev {name}")).await.is_err() {
         return Ok(());
     }
-    ip(&format!("link del {name}")).await
+    ip(&format!("link del {name}")).await.map(drop)
 }
