@@ -193,6 +193,7 @@ def full_pod_cidr(life: Life) -> None:
     until("the database runs", life.databases)
     prefix = life.site.get(f"nodes/{life.node}")["spec"]["podCIDR"].rpartition(".")[0]
     record = Path(life.machine.run("grep -l wheelhouse-probe-server $(find /run/wheelhouse-node -name 'address-*')").strip())
+    until("only the database and the probes have addresses", lambda: life.machine.run(f"ls {record.parent}").count("address-") == 3)
     fill = f"for n in $(seq 2 254); do [ -e address-{prefix}.$n ] || printf 'filler\\neth0\\n' >address-{prefix}.$n; done"
     life.machine.run(f"cd {record.parent}; rm {record}; {fill}")
     _restart(life)
