@@ -190,14 +190,13 @@ async fn stop_containers(runtime: &Runtime) {
 
 /// Everything that the node made on this machine. What is not there any more is no failure.
 async fn clean_up(layout: &Layout, file: &NodeFile) {
-    if file.runtime_socket.is_none() {
-        for process in containerd::running(layout) {
-            processes::terminate(&process, STOP).await;
-        }
-        // The CRI does not list every shim: containerd can leak one when the agent exits while a sandbox starts.
-        for shim in containerd::shims(layout) {
-            processes::kill_with_children(&shim, STOP).await;
-        }
+    // Also with another runtime, because the node may have had its own before.
+    for process in containerd::running(layout) {
+        processes::terminate(&process, STOP).await;
+    }
+    // The CRI does not list every shim: containerd can leak one when the agent exits while a sandbox starts.
+    for shim in containerd::shims(layout) {
+        processes::kill_with_children(&shim, STOP).await;
     }
     if let Err(error) = crate::cni_dirs::uninstall(layout) {
         eprintln!("failed to remove the CNI plugin: {error}");
