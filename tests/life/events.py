@@ -314,10 +314,25 @@ def join_with_doubtful_flags(life: Life) -> None:
     settings = life.machine.disk / STATE / "node.json"
     before = settings.read_text()
     life.machine.join("--no-start", "--mtu=1300")
-    succeeded, said = life.machine.join("--no-start", "--mtu=1310", "--resolv-conf=/etc/resolv.typo", "--manifests=/etc/manifests.typo")
+    succeeded, said = life.machine.join("--no-start", "--mtu=14000", "--resolv-conf=/etc/resolv.typo", "--manifests=/etc/manifests.typo")
     settings.write_text(before)
-    if not succeeded or not all(re.search(f"warning: .*{cause}", said) for cause in ("MTU above", "check --resolv-conf", "check --manifests")):
+    if not succeeded or not all(re.search(f"warning: .*{cause}", said) for cause in ("drain it", "check --mtu", "check --resolv-conf", "check --manifests")):
         raise Violation(f"join said: {said}")
+
+
+def join_with_another_runtime(life: Life) -> None:
+    """The agent is stopped, and its containers run on."""
+    typo = "--runtime-endpoint=unix:///run/typo.sock"
+    until("the database runs", life.databases)
+    agent = until("the agent runs", life.machine.agent)
+    (life.machine.disk / "unit").rename(life.machine.disk / "disabled")
+    life.machine.run(f"kill {agent}")
+    until("the agent has exited", lambda: not life.machine.attempt(f"kill -0 {agent}")[0])
+    joined, said = life.machine.join("--no-start", *life.flags, typo)
+    (life.machine.disk / "disabled").rename(life.machine.disk / "unit")
+    checked = life.machine.attempt(f"wheelhouse-node check {typo}")[1]
+    if joined or "--runtime-endpoint cannot change" not in said or not all("/run/typo.sock does not exist" in text for text in (said, checked)):
+        raise Violation(f"join said: {said}; check said: {checked}")
 
 
 def full_disk(life: Life) -> None:
@@ -352,4 +367,5 @@ EVENTS: list[Step] = [
     twin_from_one_image,
     join_again,
     join_with_doubtful_flags,
+    join_with_another_runtime,
 ]

@@ -13,7 +13,7 @@ use crate::args::{Check, endpoint_address};
 use crate::kernel::Components;
 use crate::layout::Layout;
 use crate::transport::anonymous;
-use crate::{clock, network, overlap, ports, processes, trust, warnings};
+use crate::{clock, doubts, network, overlap, ports, processes, trust, warnings};
 
 /// How long the endpoint gets to answer.
 const REACH: Duration = Duration::from_secs(5);
@@ -201,7 +201,8 @@ pub async fn command(flags: &Check) -> anyhow::Result<()> {
         println!("{:<16} {}", row.what, row.problem.as_deref().unwrap_or("ok"));
     }
     let networks = ("networks", overlap::warning(&layout));
-    for (what, warning) in warnings::all(Path::new("/etc/resolv.conf"), flags.foreign_cni).into_iter().chain([networks]) {
+    let runtime = flags.runtime_endpoint.as_ref().map(|endpoint| ("runtime", doubts::runtime(Path::new(endpoint.trim_start_matches("unix://")))));
+    for (what, warning) in warnings::all(Path::new("/etc/resolv.conf"), flags.foreign_cni).into_iter().chain([networks]).chain(runtime) {
         println!("{what:<16} {}", warning.map_or_else(|| "ok".to_owned(), |warning| format!("warning: {warning}")));
     }
     let missing = rows.iter().filter(|row| row.problem.is_some()).count();

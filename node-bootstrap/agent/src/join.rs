@@ -6,6 +6,7 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::Node;
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_client::{Client, ClientError};
+use wheelhouse_kubelet::cri::{Runtime, api};
 use wheelhouse_kubelet::node::machine;
 use wheelhouse_pki::{certificates_from_pem, is_signed_by, spki_hash};
 
@@ -21,7 +22,7 @@ use crate::run::{self, RunError};
 use crate::stock::skew::{self, SkewError};
 use crate::transport::{IdentityError, NodeTransport, anonymous};
 use crate::trust::{self, TrustError};
-use crate::{changes, check, clock, overlap, ports, processes, registration, warnings};
+use crate::{changes, check, clock, containerd, doubts, overlap, ports, processes, registration, warnings};
 
 /// Between attempts at an endpoint that does not answer.
 const RETRY: Duration = Duration::from_secs(1);
@@ -103,20 +104,19 @@ pub async fn join(flags: &Join) -> Result<(), JoinError> {
     if !mistakes.is_empty() {
         return Err(JoinError::Flags(mistakes.join("\n")));
     }
-    for missing in changes::missing_addresses(&file) {
-        eprintln!("warning: {missing}");
-    }
-    if !file.resolv_conf.exists() {
-        eprintln!("warning: {} does not exist, so pods will not get its name servers; check --resolv-conf", file.resolv_conf.display());
-    }
-    if let Some(manifests) = file.manifests.as_ref().filter(|manifests| !manifests.exists()) {
-        eprintln!("warning: {} does not exist, so no static pod runs until it does; check --manifests", manifests.display());
+    for doubt in changes::missing_addresses(&file).into_iter().chain(doubts::of(&file)) {
+        eprintln!("warning: {doubt}");
     }
     // The agent of a copy runs only until it has found that out.
     if let (Some(known), Some(agent)) = (&known, processes::agent(&layout))
         && !is_copy(&layout, &file, flags).await
     {
         return join_running(&layout, known, &file, flags, &agent).await;
+    }
+    if let Some(known) = known.as_ref().filter(|known| known.runtime_socket != file.runtime_socket)
+        && has_pods(&layout, known).await
+    {
+        return Err(JoinError::Fixed("--runtime-endpoint".to_owned()));
     }
     let own_proxy = !file.network.no_kube_proxy;
     let mut missing =
@@ -155,6 +155,15 @@ pub async fn join(flags: &Join) -> Result<(), JoinError> {
         return Ok(());
     }
     Ok(run::run(&flags.place).await?)
+}
+
+/// Containers outlive a stopped agent. With another runtime, the agent would lose them, and start each pod a second time.
+async fn has_pods(layout: &Layout, file: &NodeFile) -> bool {
+    let is_ready = |sandbox: &api::PodSandbox| sandbox.state == api::PodSandboxState::SandboxReady as i32;
+    match Runtime::new(&layout.socket(file)).sandboxes(None).await {
+        Ok(sandboxes) => sandboxes.iter().any(is_ready),
+        Err(_) => file.runtime_socket.is_none() && !containerd::shims(layout).is_empty(),
+    }
 }
 
 /// Applies the typed flags to a node whose agent runs.

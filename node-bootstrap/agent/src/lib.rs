@@ -22,6 +22,7 @@ pub mod container_flags;
 pub mod containerd;
 pub mod credentials;
 mod dns_port;
+mod doubts;
 mod health;
 mod identity;
 pub mod image;

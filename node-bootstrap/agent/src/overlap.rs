@@ -53,6 +53,16 @@ pub fn warning(layout: &Layout) -> Option<String> {
     overlaps.first().map(|overlap| format!("{scope}{}", overlap.message))
 }
 
+/// Among the machine's own interfaces, apart from the loopback.
+pub fn largest_mtu() -> Option<u64> {
+    let is_own = |link: &&Value| link["link_type"] != "loopback" && link["master"] != wheelhouse_cni::BRIDGE && !is_of_the_node(link);
+    interfaces().as_array()?.iter().filter(is_own).filter_map(|link| link["mtu"].as_u64()).max()
+}
+
+fn is_of_the_node(interface: &Value) -> bool {
+    interface["ifname"].as_str().is_some_and(|name| OWN_INTERFACES.iter().any(|own| name.starts_with(own)))
+}
+
 fn interfaces() -> Value {
     Programs::here().ip_query(&["addr", "show"]).unwrap_or_default().unwrap_or_default()
 }
@@ -76,7 +86,7 @@ fn find(interfaces: &Value, network: &ClusterNetwork) -> Vec<Overlap> {
 fn networks(interfaces: &Value) -> Vec<(&str, IpAddr, Cidr)> {
     let mut networks = Vec::new();
     for interface in interfaces.as_array().into_iter().flatten() {
-        let Some(name) = interface["ifname"].as_str().filter(|name| !OWN_INTERFACES.iter().any(|own| name.starts_with(own))) else { continue };
+        let Some(name) = interface["ifname"].as_str().filter(|_| !is_of_the_node(interface)) else { continue };
         networks.extend(interface["addr_info"].as_array().into_iter().flatten().filter_map(|info| {
             let address = info["local"].as_str()?;
             Some((name, address.parse().ok()?, format!("{address}/{}", info["prefixlen"]).parse().ok()?))
