@@ -192,14 +192,14 @@ def full_pod_cidr(life: Life) -> None:
     """The agent starts while no address is free for its second probe."""
     until("the database runs", life.databases)
     prefix = life.site.get(f"nodes/{life.node}")["spec"]["podCIDR"].rpartition(".")[0]
-    record = Path(life.machine.run("grep -l wheelhouse-probe-server $(find /run/wheelhouse-node -name 'address-*')").strip())
-    until("only the database and the probes have addresses", lambda: life.machine.run(f"ls {record.parent}").count("address-") == 3)
+    records = "/run/wheelhouse-node/cni/wheelhouse"
+    until("only the database and the probes have addresses", lambda: life.machine.run(f"ls {records}").count("address-") == 3)
     fill = f"for n in $(seq 2 254); do [ -e address-{prefix}.$n ] || printf 'filler\\neth0\\n' >address-{prefix}.$n; done"
-    life.machine.run(f"cd {record.parent}; rm {record}; {fill}")
+    life.machine.run(f"cd {records}; rm $(grep -l wheelhouse-probe-server address-*); {fill}")
     _restart(life)
     life.until_named("NetworkDegraded=True .*pods are not checked.*no free address")
     life.until_ready(0)
-    life.machine.run(f"rm $(grep -l filler {record.parent}/address-*)")
+    life.machine.run(f"rm $(grep -l filler {records}/address-*)")
     until("the condition is cleared", lambda: "pods are not checked" not in life.complaints(), NAMING_SECONDS)
     closed_forwarding(life)
 
