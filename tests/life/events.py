@@ -335,6 +335,16 @@ def join_with_another_runtime(life: Life) -> None:
         raise Violation(f"join said: {said}; check said: {checked}")
 
 
+def hanging_sandbox(life: Life) -> None:
+    """It is still starting at `leave`, so this ends a life."""
+    until("the database runs", life.databases)
+    called = life.machine.disk / "runc-was-called"
+    wrapper = _wrap_runc(life, f"touch {called}; sleep 1000")
+    life.create_pod("true")
+    until("a sandbox is started", called.exists)
+    wrapper.unlink()
+
+
 def full_disk(life: Life) -> None:
     """The pressure lasts for five minutes, so this ends a life."""
     used = shutil.disk_usage(life.machine.disk).used

@@ -13,7 +13,7 @@ from .traits import Step
 _EVENTS_IN_A_LIFE = 3
 _FULL_DISK_CHANCE = 0.1
 TRAITS = {trait.__name__: trait for _, group in traits.GROUPS for trait in group}
-EVENTS = {event.__name__: event for event in (*events.EVENTS, events.full_disk)}
+EVENTS = {event.__name__: event for event in (*events.EVENTS, events.full_disk, events.hanging_sandbox)}
 
 
 @dataclass(frozen=True)

@@ -34,6 +34,7 @@ use crate::stock;
 use crate::sysctls;
 use crate::transport::{IdentityError, NodeTransport};
 
+const CNI_RESULTS: &str = "/var/lib/cni/results";
 const ENABLED_UNIT: &str = "/etc/systemd/system/multi-user.target.wants/wheelhouse-node.service";
 /// They stay, so that the machine can join again. The last may hold a proxy's password.
 const INSTALLED_BY_SCRIPT: [&str; 3] =
@@ -198,6 +199,9 @@ async fn clean_up(layout: &Layout, file: &NodeFile) {
     for shim in containerd::shims(layout) {
         processes::kill_with_children(&shim, STOP).await;
     }
+    if file.runtime_socket.is_none() {
+        remove_cni_results(layout);
+    }
     if let Err(error) = crate::cni_dirs::uninstall(layout) {
         eprintln!("failed to remove the CNI plugin: {error}");
     }
@@ -227,6 +231,20 @@ async fn clean_up(layout: &Layout, file: &NodeFile) {
     }
     if volumes.exists() {
         println!("kept the persistent volumes in {}; join again as {} to use them", volumes.display(), file.node_name);
+    }
+}
+
+/// containerd does not list a sandbox that is still starting, so nothing has removed what it cached of its network. Other runtimes share the directory.
+fn remove_cni_results(layout: &Layout) {
+    for entry in std::fs::read_dir(layout.cni_data().join(wheelhouse_cni::NETWORK)).into_iter().flatten().flatten() {
+        // The record of an address begins with its sandbox and interface.
+        let record = std::fs::read_to_string(entry.path()).unwrap_or_default();
+        let [sandbox, interface, ..] = record.lines().collect::<Vec<_>>()[..] else { continue };
+        if entry.file_name().to_string_lossy().starts_with("address-") {
+            for name in [format!("{}-{sandbox}-{interface}", wheelhouse_cni::NETWORK), format!("cni-loopback-{sandbox}-lo")] {
+                let _ = std::fs::remove_file(Path::new(CNI_RESULTS).join(name));
+            }
+        }
     }
 }
 

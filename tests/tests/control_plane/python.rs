@@ -99,7 +99,7 @@ fn used_machines_join_and_keep_working_or_say_why_not() {
         "link_local_resolver,docker,new_resolver,copy_with_new_id,reboot_with_another_address,closed_forwarding",
         "resolver_without_a_line,two_addresses,strict_reverse_path,closed_firewall,broken_runc,containerd_update",
         "lan_in_pod_range",
-        "slow_runc,full_pod_cidr,join_with_another_runtime",
+        "slow_runc,full_pod_cidr,join_with_another_runtime,hanging_sandbox",
         "long_name",
         "role_label",
         "reserved_label",
