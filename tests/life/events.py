@@ -15,6 +15,7 @@ from .traits import Step
 
 # Files that a power cut may leave empty, and that the agent can write again.
 _REWRITTEN = ("etc/cni/net.d/05-wheelhouse.conflist", *(f"{STATE}/{name}" for name in ("containerd.toml", "network.json", "machine.json", "serving.pem")))
+_ADDRESS_RECORDS = "/run/wheelhouse-node/cni/wheelhouse"
 _NO_NEW_PODS = "node.kubernetes.io/network-unavailable:NoSchedule"
 
 
@@ -188,18 +189,21 @@ def slow_runc(life: Life) -> None:
     called.unlink()
 
 
+def _addresses(life: Life) -> int:
+    return life.machine.run(f"ls {_ADDRESS_RECORDS}").count("address-")
+
+
 def full_pod_cidr(life: Life) -> None:
     """The agent starts while no address is free for its second probe."""
     until("the database runs", life.databases)
     prefix = life.site.get(f"nodes/{life.node}")["spec"]["podCIDR"].rpartition(".")[0]
-    records = "/run/wheelhouse-node/cni/wheelhouse"
-    until("only the database and the probes have addresses", lambda: life.machine.run(f"ls {records}").count("address-") == 3)
+    until("only the database and the probes have addresses", lambda: _addresses(life) == 3)
     fill = f"for n in $(seq 2 254); do [ -e address-{prefix}.$n ] || printf 'filler\\neth0\\n' >address-{prefix}.$n; done"
-    life.machine.run(f"cd {records}; rm $(grep -l wheelhouse-probe-server address-*); {fill}")
+    life.machine.run(f"cd {_ADDRESS_RECORDS}; rm $(grep -l wheelhouse-probe-server address-*); {fill}")
     _restart(life)
     life.until_named("NetworkDegraded=True .*pods are not checked.*no free address")
     life.until_ready(0)
-    life.machine.run(f"rm $(grep -l filler {records}/address-*)")
+    life.machine.run(f"rm $(grep -l filler {_ADDRESS_RECORDS}/address-*)")
     until("the condition is cleared", lambda: "pods are not checked" not in life.complaints(), NAMING_SECONDS)
     closed_forwarding(life)
 
@@ -336,8 +340,9 @@ def join_with_another_runtime(life: Life) -> None:
 
 
 def hanging_sandbox(life: Life) -> None:
-    """It is still starting at `leave`, so this ends a life."""
-    until("the database runs", life.databases)
+    """It is still starting at `leave`, so this ends a life. Without other pods, `leave` is done before containerd has given it up."""
+    life.site.text("DELETE", life.database_pod)
+    until("only the probes have addresses", lambda: _addresses(life) == 2)
     called = life.machine.disk / "runc-was-called"
     wrapper = _wrap_runc(life, f"touch {called}; sleep 1000")
     life.create_pod("true")
@@ -379,3 +384,4 @@ EVENTS: list[Step] = [
     join_with_doubtful_flags,
     join_with_another_runtime,
 ]
+ENDINGS: list[Step] = [full_disk, hanging_sandbox]

@@ -46,6 +46,7 @@ class Life:
     pod_lines: dict[str, str] = field(default_factory=dict)
     outside_domain: str = "outside.example"
     firewall: str = ""
+    database_pod: str = ""
     # What starts the daemon that manages the network.
     daemon_scripts: list[str] = field(default_factory=list)
     copies: list[Machine] = field(default_factory=list)

@@ -13,7 +13,7 @@ from .traits import Step
 _EVENTS_IN_A_LIFE = 3
 _FULL_DISK_CHANCE = 0.1
 TRAITS = {trait.__name__: trait for _, group in traits.GROUPS for trait in group}
-EVENTS = {event.__name__: event for event in (*events.EVENTS, events.full_disk, events.hanging_sandbox)}
+EVENTS = {event.__name__: event for event in (*events.EVENTS, *events.ENDINGS)}
 
 
 @dataclass(frozen=True)
@@ -64,11 +64,12 @@ def play(site: Site, programs: Programs, name: str, story: Story) -> str | None:
         step = "join"
         if _join(life):
             life.check()
-            life.until_running(life.create_pod(life.database))
+            life.database_pod = life.create_pod(life.database)
+            life.until_running(life.database_pod)
             for event in story.events:
                 step = event.__name__
                 event(life)
-                if event is not events.full_disk:
+                if event not in events.ENDINGS:
                     life.check()
             step = "leave"
             _leave(life)
