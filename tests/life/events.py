@@ -220,6 +220,22 @@ def broken_runc(life: Life) -> None:
     life.site.text("DELETE", pod)
 
 
+def hanging_runc(life: Life) -> None:
+    """New sandboxes hang, long before the kubelet would give one up. The running pod is fine, and must not be evicted."""
+    until("the database runs", life.databases)
+    called = life.machine.disk / "runc-was-called"
+    wrapper = _wrap_runc(life, f'touch {called}; while [ -e "$0" ]; do sleep 1; done')
+    pod = life.create_pod("sleep 1000")
+    until("a sandbox is started", called.exists)
+    life.until_named("NetworkUnavailable=True .*or hangs")
+    if until("the Node takes no pods", life.taints, NAMING_SECONDS) != [_NO_NEW_PODS]:
+        raise Violation(f"the Node has the taints {life.taints()}")
+    wrapper.unlink()
+    life.until_running(pod)
+    life.site.text("DELETE", pod)
+    called.unlink()
+
+
 def host_port_53(life: Life) -> None:
     pod = life.create_pod("sleep 1000", {"ports": [{"containerPort": 53, "hostPort": 53, "protocol": "UDP"}]})
     life.until_running(pod)
@@ -374,6 +390,7 @@ EVENTS: list[Step] = [
     network_drops_pod_addresses,
     broken_runc,
     slow_runc,
+    hanging_runc,
     full_pod_cidr,
     host_port_53,
     vpn_to_a_pod_cidr,

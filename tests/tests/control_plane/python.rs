@@ -94,12 +94,13 @@ fn pods_run_as_on_the_stock_kubelet() {
 /// Between them, these have each fault that users have met on their machines. `make soak` draws other lives.
 #[test]
 fn used_machines_join_and_keep_working_or_say_why_not() {
-    const LIVES: [&str; 8] = [
+    const LIVES: [&str; 9] = [
         "local_dnsmasq,final_reject,strict_umask,host_port_53,join_again,dhcp,check_command,join_with_doubtful_flags",
         "link_local_resolver,docker,new_resolver,copy_with_new_id,reboot_with_another_address,closed_forwarding",
         "resolver_without_a_line,two_addresses,strict_reverse_path,closed_firewall,broken_runc,containerd_update",
         "lan_in_pod_range",
         "slow_runc,full_pod_cidr,join_with_another_runtime,hanging_sandbox",
+        "hanging_runc",
         "long_name",
         "role_label",
         "reserved_label",

@@ -3,7 +3,7 @@
 //! ```text
 //! every 5 s, from a namespace that is attached like a pod    a name, a Service, a pod ──▶ NotReady, NetworkUnavailable
 //!                                                            another node ──────────────▶ NetworkDegraded
-//! at the start, after a pod's sandbox failed, every 15 min   a sandbox ─────────────────▶ NetworkUnavailable; NotReady only if no pod runs
+//! at the start, when a pod's fails or stalls, every 15 min   a sandbox ─────────────────▶ NetworkUnavailable; NotReady only if no pod runs
 //! ```
 //!
 //! Only a fault of this machine makes the node NotReady, which in the end evicts its pods. A failure therefore counts only once it has lasted, and
@@ -87,7 +87,9 @@ impl Health<'_> {
             publish(degraded, findings);
             let changed = async { reports.wait_for(|new| *new != report).await.is_ok() || std::future::pending().await };
             let period = if unavailable.borrow().is_some() { PERIOD } else { STARTING_PERIOD };
-            let _ = tokio::time::timeout(period, changed).await;
+            if !pods.is_waiting() {
+                let _ = tokio::time::timeout(period, changed).await;
+            }
         }
     }
 

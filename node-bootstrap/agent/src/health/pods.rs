@@ -10,6 +10,7 @@ use tokio::time::{Instant, timeout};
 use wheelhouse_client::ListOptions;
 use wheelhouse_cni::daemon::Report;
 use wheelhouse_cni::probe::Role;
+use wheelhouse_kubelet::cri::SandboxStarts;
 use wheelhouse_net::Cidr;
 
 use super::Health;
@@ -24,10 +25,18 @@ const SANDBOX_PERIOD: Duration = Duration::from_secs(15 * 60);
 /// At least this long between sandboxes on a node whose pods keep failing.
 const SANDBOX_PAUSE: Duration = Duration::from_secs(10);
 /// How long one round waits for a sandbox. The attempt goes on afterwards, or a slow machine on which pods work would never be Ready.
-const SANDBOX_WAIT: Duration = Duration::from_secs(5);
+const SANDBOX_WAIT: Duration = Duration::from_secs(4);
 const API_TIMEOUT: Duration = Duration::from_secs(5);
 
-type Attempt<'a> = Pin<Box<dyn Future<Output = Result<(), Fault>> + Send + 'a>>;
+type Attempt<'a> = Pin<Box<dyn Future<Output = Tried> + Send + 'a>>;
+
+/// A sandbox of the check's own.
+struct Tried {
+    ended: Instant,
+    /// The kubelet's sandboxes when it began. It says nothing about those that went wrong later.
+    known: SandboxStarts,
+    result: Result<(), Fault>,
+}
 
 pub enum Verdict {
     Work,
@@ -48,8 +57,7 @@ pub struct Pods<'a> {
     namespaces: Option<Namespaces>,
     network_works: bool,
     streak: Streak,
-    /// When the last sandbox was tried, how many of the kubelet's had failed by then, and its fault.
-    sandbox: Option<(Instant, u64, Result<(), Fault>)>,
+    sandbox: Option<Tried>,
     /// The sandbox that is being tried.
     attempt: Option<Attempt<'a>>,
     has_verdict: bool,
@@ -68,6 +76,11 @@ impl<'a> Pods<'a> {
     /// Why the connection from pod to pod is not being tried.
     pub fn omission(&self) -> Option<&anyhow::Error> {
         self.namespaces.as_ref()?.server.as_ref().err()
+    }
+
+    /// Whether the last round has waited for a sandbox in vain, so that the next needs no pause.
+    pub fn is_waiting(&self) -> bool {
+        self.attempt.is_some()
     }
 
     /// `None` if this round proves nothing.
@@ -158,25 +171,33 @@ impl<'a> Pods<'a> {
     /// The stock kubelet would stop the sandbox, and a chained CNI plugin may refuse it.
     async fn check_sandbox(&mut self, attempt: Option<Attempt<'a>>) -> Result<(), Fault> {
         let Health { layout, probe, kubelet: Some(kubelet), .. } = self.health else { return Ok(()) };
-        let failures = kubelet.runtime.sandbox_failures();
+        let starts = kubelet.runtime.sandbox_starts();
         if self.sandbox.is_none() && attempt.is_none() && probe.finds_pods().await {
-            self.sandbox = Some((Instant::now(), 0, Ok(())));
+            self.sandbox = Some(Tried { ended: Instant::now(), known: SandboxStarts::default(), result: Ok(()) });
         }
-        let is_due = self.sandbox.as_ref().is_none_or(|(at, known_failures, result)| {
-            let is_suspect = result.is_err() || failures != *known_failures;
-            at.elapsed() >= SANDBOX_PERIOD || (is_suspect && (at.elapsed() >= SANDBOX_PAUSE || !self.has_verdict))
+        let is_due = self.sandbox.as_ref().is_none_or(|Tried { ended, known, result }| {
+            let has_failed = result.is_err() || starts.failed != known.failed;
+            let has_paused = ended.elapsed() >= SANDBOX_PAUSE || !self.has_verdict;
+            ended.elapsed() >= SANDBOX_PERIOD || starts.stalled != known.stalled || (has_failed && has_paused)
         });
-        if is_due {
-            let try_sandbox =
-                async { if wheelhouse_cni::probe::is_only_plugin(&layout.cni_config()) { probe.run_patiently().await } else { Ok(()) } };
-            let mut attempt = attempt.unwrap_or_else(|| Box::pin(try_sandbox));
-            let Ok(result) = timeout(SANDBOX_WAIT, &mut attempt).await else {
-                self.attempt = Some(attempt);
-                return Err(after(Reached::Nothing)(anyhow::anyhow!("the container runtime is very slow, or hangs")));
+        if is_due || attempt.is_some() {
+            let try_sandbox = async move {
+                let result = if wheelhouse_cni::probe::is_only_plugin(&layout.cni_config()) { probe.run_patiently().await } else { Ok(()) };
+                Tried { ended: Instant::now(), known: starts, result }
             };
-            self.sandbox = Some((Instant::now(), failures, self.without_foreign_proxy(result)));
+            let mut attempt = attempt.unwrap_or_else(|| Box::pin(try_sandbox));
+            let Ok(tried) = timeout(SANDBOX_WAIT, &mut attempt).await else {
+                self.attempt = Some(attempt);
+                let is_only_busy = kubelet.runtime.sandbox_starts().succeeded != starts.succeeded;
+                return if is_only_busy {
+                    Ok(())
+                } else {
+                    Err(after(Reached::Nothing)(anyhow::anyhow!("the container runtime is very slow, or hangs")))
+                };
+            };
+            self.sandbox = Some(Tried { result: self.without_foreign_proxy(tried.result), ..tried });
         }
-        self.sandbox.as_ref().map_or(Ok(()), |(_, _, result)| result.clone())
+        self.sandbox.as_ref().map_or(Ok(()), |tried| tried.result.clone())
     }
 
     /// Whether the Service that the checks use exists, with its endpoints. An error if the control plane does not answer.

@@ -2,17 +2,17 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
+use parking_lot::Mutex;
 use tonic::Code;
 use tonic::transport::Channel;
 
-use super::Profile;
 use super::api::image_service_client::ImageServiceClient;
 use super::api::runtime_service_client::RuntimeServiceClient;
 use super::api::{self, AuthConfig, ContainerConfig, PodSandboxConfig};
+use super::{Profile, SandboxStarts, starts};
 use crate::server::instruments::{Instruments, MeasuredChannel};
 use crate::socket::within;
 
@@ -114,7 +114,7 @@ pub struct Runtime {
     pub instruments: Instruments,
     /// From the latest call of `state`.
     profile: Arc<ArcSwapOption<Profile>>,
-    sandbox_failures: Arc<AtomicU64>,
+    sandbox_starts: Arc<Mutex<SandboxStarts>>,
 }
 
 impl Runtime {
@@ -131,7 +131,7 @@ impl Runtime {
             images: ImageServiceClient::new(channel).max_decoding_message_size(MAX_MESSAGE),
             instruments,
             profile: Arc::default(),
-            sandbox_failures: Arc::default(),
+            sandbox_starts: Arc::default(),
         }
     }
 
@@ -201,14 +201,17 @@ impl Runtime {
     /// `handler` is what a RuntimeClass names; empty for the runtime's default.
     pub async fn run_sandbox(&self, config: PodSandboxConfig, handler: String) -> Result<String, CriError> {
         let request = within(api::RunPodSandboxRequest { config: Some(config), runtime_handler: handler }, SANDBOX);
-        let started = self.runtime.clone().run_pod_sandbox(request).await;
-        self.sandbox_failures.fetch_add(u64::from(started.is_err()), Ordering::Relaxed);
-        Ok(started?.into_inner().pod_sandbox_id)
+        let started = starts::count(&self.sandbox_starts, self.runtime.clone().run_pod_sandbox(request)).await?;
+        Ok(started.into_inner().pod_sandbox_id)
+    }
+
+    pub fn sandbox_starts(&self) -> SandboxStarts {
+        *self.sandbox_starts.lock()
     }
 
     /// How many sandboxes this client and its clones have failed to start.
     pub fn sandbox_failures(&self) -> u64 {
-        self.sandbox_failures.load(Ordering::Relaxed)
+        self.sandbox_starts().failed
     }
 
     pub async fn stop_sandbox(&self, id: &str) -> Result<(), CriError> {

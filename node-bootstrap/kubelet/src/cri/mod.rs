@@ -5,6 +5,7 @@
 mod client;
 mod convert;
 mod profile;
+mod starts;
 
 /// Compiled from `proto/` by `make generate`, and checked in.
 #[allow(clippy::all, clippy::unwrap_used)]
@@ -15,3 +16,4 @@ pub mod api {
 pub use client::{CriError, Folders, Handler, Image, Runtime, RuntimeState, Usage};
 pub use convert::{PodIdentity, Relist};
 pub use profile::Profile;
+pub use starts::SandboxStarts;
