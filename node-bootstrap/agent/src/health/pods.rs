@@ -107,7 +107,7 @@ impl<'a> Pods<'a> {
 
     async fn judge(&mut self, fault: &Fault, report: &Report) -> Option<Verdict> {
         let health = self.health;
-        let Ok(has_service) = self.has_api_service().await else {
+        let Ok(has_service) = has_api_service(health).await else {
             self.streak.reset();
             return None;
         };
@@ -134,38 +134,17 @@ impl<'a> Pods<'a> {
     async fn check_network(&mut self, report: &Report) -> Result<(), Fault> {
         let mut namespaces = match self.namespaces.take().filter(|namespaces| namespaces.pod_cidrs == report.pod_cidrs) {
             Some(namespaces @ Namespaces { server: Ok(_), .. }) => namespaces,
-            Some(namespaces) => Namespaces { server: self.attach(Role::Server).await, ..namespaces },
-            None => self.attach_both(report).await?,
+            Some(namespaces) => Namespaces { server: attach(self.health, Role::Server).await, ..namespaces },
+            None => attach_both(self.health, report).await?,
         };
-        let mut result = self.send_packets(&namespaces).await;
+        let mut result = send_packets(self.health, &namespaces).await;
         // A runtime's garbage collection removes the links, which is no fault of the node.
         if result.is_err() && self.network_works {
-            namespaces = self.attach_both(report).await?;
-            result = self.send_packets(&namespaces).await;
+            namespaces = attach_both(self.health, report).await?;
+            result = send_packets(self.health, &namespaces).await;
         }
         self.namespaces = Some(namespaces);
         result
-    }
-
-    async fn send_packets(&self, Namespaces { client, server, .. }: &Namespaces) -> Result<(), Fault> {
-        self.without_foreign_proxy(self.health.probe.check_network(Arc::clone(client)).await)?;
-        let Ok(server) = server else { return Ok(()) };
-        self.health.probe.check_forwarding(Arc::clone(client), Arc::clone(server)).await
-    }
-
-    async fn attach_both(&self, report: &Report) -> Result<Namespaces, Fault> {
-        let client = self.attach(Role::Client).await.map_err(after(Reached::Nothing))?;
-        Ok(Namespaces { client, server: self.attach(Role::Server).await, pod_cidrs: report.pod_cidrs.clone() })
-    }
-
-    async fn attach(&self, role: Role) -> anyhow::Result<Arc<File>> {
-        let directory = self.health.layout.cni_config();
-        Ok(Arc::new(tokio::task::spawn_blocking(move || wheelhouse_cni::probe::attach(&directory, role)).await??))
-    }
-
-    /// A replacement of kube-proxy runs in pods, so the node must take them while Services do not work.
-    fn without_foreign_proxy(&self, result: Result<(), Fault>) -> Result<(), Fault> {
-        result.or_else(|fault| if fault.reached >= Reached::Name && self.health.file.network.no_kube_proxy { Ok(()) } else { Err(fault) })
     }
 
     /// The stock kubelet would stop the sandbox, and a chained CNI plugin may refuse it.
@@ -195,21 +174,42 @@ impl<'a> Pods<'a> {
                     Err(after(Reached::Nothing)(anyhow::anyhow!("the container runtime is very slow, or hangs")))
                 };
             };
-            self.sandbox = Some(Tried { result: self.without_foreign_proxy(tried.result), ..tried });
+            self.sandbox = Some(Tried { result: without_foreign_proxy(self.health, tried.result), ..tried });
         }
         self.sandbox.as_ref().map_or(Ok(()), |tried| tried.result.clone())
     }
+}
 
-    /// Whether the Service that the checks use exists, with its endpoints. An error if the control plane does not answer.
-    async fn has_api_service(&self) -> anyhow::Result<bool> {
-        // Nodes may list EndpointSlices, but not get them.
-        let named = ListOptions { field_selector: "metadata.name=kubernetes".to_owned(), ..ListOptions::default() };
-        for (group, plural) in [("", "services"), ("discovery.k8s.io", "endpointslices")] {
-            let objects = self.health.client.api(group, "v1", plural, "default");
-            if timeout(API_TIMEOUT, objects.items::<Value>(&named)).await??.is_empty() {
-                return Ok(false);
-            }
+async fn send_packets(health: &Health<'_>, Namespaces { client, server, .. }: &Namespaces) -> Result<(), Fault> {
+    without_foreign_proxy(health, health.probe.check_network(Arc::clone(client)).await)?;
+    let Ok(server) = server else { return Ok(()) };
+    health.probe.check_forwarding(Arc::clone(client), Arc::clone(server)).await
+}
+
+async fn attach_both(health: &Health<'_>, report: &Report) -> Result<Namespaces, Fault> {
+    let client = attach(health, Role::Client).await.map_err(after(Reached::Nothing))?;
+    Ok(Namespaces { client, server: attach(health, Role::Server).await, pod_cidrs: report.pod_cidrs.clone() })
+}
+
+async fn attach(health: &Health<'_>, role: Role) -> anyhow::Result<Arc<File>> {
+    let directory = health.layout.cni_config();
+    Ok(Arc::new(tokio::task::spawn_blocking(move || wheelhouse_cni::probe::attach(&directory, role)).await??))
+}
+
+/// A replacement of kube-proxy runs in pods, so the node must take them while Services do not work.
+fn without_foreign_proxy(health: &Health<'_>, result: Result<(), Fault>) -> Result<(), Fault> {
+    result.or_else(|fault| if fault.reached >= Reached::Name && health.file.network.no_kube_proxy { Ok(()) } else { Err(fault) })
+}
+
+/// Whether the Service that the checks use exists, with its endpoints. An error if the control plane does not answer.
+async fn has_api_service(health: &Health<'_>) -> anyhow::Result<bool> {
+    // Nodes may list EndpointSlices, but not get them.
+    let named = ListOptions { field_selector: "metadata.name=kubernetes".to_owned(), ..ListOptions::default() };
+    for (group, plural) in [("", "services"), ("discovery.k8s.io", "endpointslices")] {
+        let objects = health.client.api(group, "v1", plural, "default");
+        if timeout(API_TIMEOUT, objects.items::<Value>(&named)).await??.is_empty() {
+            return Ok(false);
         }
-        Ok(true)
     }
+    Ok(true)
 }
