@@ -138,6 +138,8 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
         backups,
     };
     let host = Host::with_egress(parts, egress);
+    // However this function returns, the lanes close before the consensus runtime and the caller's runtime end.
+    let _open_lanes = host.lanes.close_on_drop();
     crate::replica::metrics::serve(&host);
 
     host.serve_audit_calls();

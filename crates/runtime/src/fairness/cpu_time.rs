@@ -128,10 +128,14 @@ impl CpuBudget {
                 return Poll::Ready(None);
             }
             let _in_lane = (place != SHARED).then(|| InLane::enter(&self.0.polls_in_lane));
-            if place != SHARED {
+            let _admitted = if place == SHARED {
+                None
+            } else {
                 self.0.lanes.pause(place);
                 began = self.0.lanes.now();
-            }
+                let Some(admitted) = self.0.lanes.admit() else { return Poll::Pending };
+                Some(admitted)
+            };
             let polled = {
                 let _outer = Outer(CURRENT.replace(Some(self.clone())));
                 work.as_mut().poll(cx)
@@ -308,6 +312,38 @@ mod tests {
     fn forgive(budget: &CpuBudget) {
         budget.set_millicores(u64::MAX);
         budget.0.paid_at.store(0, Ordering::Relaxed);
+    }
+
+    #[test]
+    fn a_closed_lane_does_not_poll_the_timer_of_a_runtime_that_has_ended() {
+        let shared = tokio::runtime::Runtime::new().unwrap();
+        let ([budget], timer) = shared.block_on(async { (budgets(), tokio::time::sleep(Duration::from_secs(3600))) });
+        overdraw(&budget);
+        let lane = budget.runtime(budget.place(0)).clone();
+        drop(budget.0.lanes.close_on_drop());
+        drop(shared);
+
+        let mut waiting = Box::pin(meter_with(Some(budget.clone()), timer));
+        let polled = lane.spawn(poll_fn(move |cx| Poll::Ready(waiting.as_mut().poll(cx))));
+        assert_eq!(lane.block_on(polled).unwrap(), Poll::Pending);
+    }
+
+    #[tokio::test]
+    async fn closing_the_lanes_waits_for_a_poll_that_has_begun() {
+        let [budget] = budgets();
+        overdraw(&budget);
+        let (lanes, open) = (Arc::clone(&budget.0.lanes), budget.0.lanes.close_on_drop());
+        let ((begin, begun), (end, mut ended)) = (oneshot::channel(), oneshot::channel());
+        tokio::spawn(meter_with(Some(budget), async move {
+            begin.send(lanes::current()).unwrap();
+            while lanes.admit().is_some() {
+                std::thread::yield_now();
+            }
+            end.send(()).unwrap();
+        }));
+        assert_eq!(begun.await, Ok(1));
+        drop(open);
+        assert_eq!(ended.try_recv(), Ok(()));
     }
 
     #[tokio::test]

@@ -8,11 +8,11 @@
 
 use std::cell::Cell;
 use std::num::NonZero;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock, RwLockReadGuard};
 use rustix::process::{getpriority_process, setpriority_process};
 use tokio::runtime::{Builder, Handle, Runtime};
 
@@ -30,6 +30,9 @@ const MIN_PAUSE: u64 = nanos(Duration::from_millis(2));
 
 /// More is forgiven, so that one long poll does not stop a cluster for seconds.
 const MAX_PAUSE: u64 = nanos(Duration::from_secs(1));
+
+/// How long closing the lanes waits for a poll that has begun. It may be blocked by a failed disk.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Where a task is polled: 0 is the shared runtime, and lanes count from 1.
 pub(crate) type Place = usize;
@@ -55,6 +58,25 @@ pub struct Lanes {
     pub(crate) may_raise_priority: bool,
     pub(crate) headroom: Headroom,
     epoch: Instant,
+    closed: AtomicBool,
+    /// Each poll in a lane holds this for reading.
+    polls: RwLock<()>,
+}
+
+/// Closes the lanes when dropped: their clusters' tasks are never polled there again.
+///
+/// A task keeps its timers on the runtime that it came from, and tokio panics if one is polled after that runtime has ended. So drop this before
+/// the shared runtime.
+#[must_use = "dropping it closes the lanes"]
+pub struct CloseOnDrop(Arc<Lanes>);
+
+impl Drop for CloseOnDrop {
+    fn drop(&mut self) {
+        self.0.closed.store(true, Ordering::Relaxed);
+        if self.0.polls.try_write_for(CLOSE_TIMEOUT).is_none() {
+            tracing::warn!("a task in a lane does not yield; not waiting for it");
+        }
+    }
 }
 
 #[derive(Default)]
@@ -77,7 +99,21 @@ impl Lanes {
             may_raise_priority: overrun::may_raise_priority(),
             headroom: Headroom::new(cores()),
             epoch: Instant::now(),
+            closed: AtomicBool::new(false),
+            polls: RwLock::new(()),
         }
+    }
+
+    /// Keeps the lanes open for as long as the result lives.
+    pub fn close_on_drop(self: &Arc<Self>) -> CloseOnDrop {
+        CloseOnDrop(Arc::clone(self))
+    }
+
+    /// Permits one poll in a lane, unless the lanes are closed.
+    pub(crate) fn admit(&self) -> Option<RwLockReadGuard<'_, ()>> {
+        // Polls nest, so one must not queue behind a writer that waits for the outer one. The lock also orders the flag.
+        let polling = self.polls.read_recursive();
+        (!self.closed.load(Ordering::Relaxed)).then_some(polling)
     }
 
     /// Nanoseconds on the clock that budgets and lanes share.
