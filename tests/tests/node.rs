@@ -373,13 +373,16 @@ fn what_cannot_run_says_why(kubectl: &Kubectl) {
             {"name": "c", "image": BUSYBOX, "command": command, "resources": {"limits": {"memory": "32Mi"}}}]}})
     };
     kubectl.apply(&pod("nothing", json!(["/bin/nothing"])));
-    // Twice as much each time.
-    kubectl.apply(&pod("greedy", json!(["/bin/sh", "-c", "x=xxxxxxxx; while :; do x=$x$x; done"])));
+    // Twice as much each time. It waits for a file first: containerd 1.6 misses an OOM kill that comes before it has finished the start.
+    kubectl.apply(&pod("greedy", json!(["/bin/sh", "-c", "until [ -e /go ]; do sleep 0.1; done; x=xxxxxxxx; while :; do x=$x$x; done"])));
     let status = |name: &str| kubectl.object(&["pod", name])["status"]["containerStatuses"][0].clone();
     let ended = |status: &Value| [&status["state"]["terminated"], &status["lastState"]["terminated"]].into_iter().find(|end| !end.is_null()).cloned();
     let nothing = until("the missing command is told", SOON, || ended(&status("nothing")));
     assert_eq!((nothing["reason"].as_str(), nothing["exitCode"].as_i64()), (Some("StartError"), Some(128)), "{nothing}");
     assert!(nothing["message"].as_str().is_some_and(|message| message.contains("/bin/nothing")), "{nothing}");
+    until("the greedy one runs", SOON, || status("greedy")["state"]["running"].is_object().then_some(()));
+    // This command may die with the container.
+    let _ = kubectl.run(&["exec", "greedy", "--", "/bin/sh", "-c", ": >/go"]);
     let greedy = until("the greedy one is ended", SOON, || ended(&status("greedy")));
     assert_eq!((greedy["reason"].as_str(), greedy["exitCode"].as_i64()), (Some("OOMKilled"), Some(137)), "{greedy}");
     kubectl.run(&["delete", "pod", "nothing", "greedy", "--wait=true", "--timeout=60s"]).ok();
