@@ -5,6 +5,7 @@
 import json
 import os
 import pickle
+import signal
 import subprocess
 import sys
 from pathlib import Path
@@ -47,6 +48,8 @@ def run(folder: Path, tier: str, part: str = "") -> int:
 
 
 def main(arguments: list[str]) -> int:
+    # Otherwise the tests that have begun would outlive a run that `timeout` or CI ends.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         match arguments:
             case ["build", folder, *tiers]:
