@@ -133,7 +133,8 @@ impl Replica {
         self.definition_bytes();
         self.server_metrics();
         self.server.clear_caches();
-        let has_records = !self.store.unload().await;
+        // The store also answers `false` if its records are gone already, as after a use that did not read them.
+        let has_records = quiet.activity.has_records && !self.store.unload().await;
         *self.residency.quiet.lock() = Some(Quiet { activity: Activity { has_records, ..quiet.activity }, is_unloaded: true, ..quiet });
         true
     }

@@ -3,9 +3,12 @@
 use serde_json::json;
 use wheelhouse_base::{Clock, SystemClock, Timestamp, rfc3339};
 use wheelhouse_tests::process::HOSTS;
-use wheelhouse_tests::{Options, Service, until};
+use wheelhouse_tests::{Https, Options, Service, until};
 
 use crate::service::SOON;
+
+/// An exit code of curl.
+const UNTRUSTED_CERTIFICATE: i32 = 60;
 
 fn metric(service: &Service, host: &str, name: &str) -> Option<usize> {
     service.metrics(host).lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.parse().ok())
@@ -29,6 +32,11 @@ fn an_unused_cluster_leaves_memory_and_comes_back() {
     assert_eq!(tenant.run(&["cluster", "get", "demo", "-o", "json"]).json()["state"], "Ready");
     assert_eq!(kubectl.object(&["configmap", "kept"])["data"], json!({"a": "b"}));
     assert!(HOSTS.iter().any(|host| metric(&service, host, "wheelhouse_store_load_seconds_count") > Some(0)));
+
+    // A failed handshake is a use that loads no records, so the next unloading has none to drop.
+    until_unloaded(&service, 3);
+    let distrusting = Https { ca: tenant.api().ca, ..kubectl.https() };
+    assert_eq!(distrusting.get("/version").exit, UNTRUSTED_CERTIFICATE);
 
     // A write starts the controllers.
     until_unloaded(&service, 3);
