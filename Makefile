@@ -19,10 +19,10 @@ ROCKSDB = archive="$$(tools/rocksdb-archive)" && export ROCKSDB_LIB_DIR="$$archi
 .PHONY: help setup build programs tuned up package terraform test lint generate bench soak conformance compare clean
 
 help:
-	@echo "make up     build, start a whole service here, sign up a demo tenant, create cluster 'demo', write demo.kubeconfig"
+	@echo "make up [ADDRESS=IP]  build, start a whole service here, sign up a demo tenant, create cluster 'demo', write demo.kubeconfig"
 	@echo "make package  Debian packages, programs, container image, SBOM and checksums, in dist/"
 	@echo "make terraform  put the Terraform provider where terraform finds it"
-	@echo "make test [TEST=FILTER]  all in-process tests, the public items, and the service's main job with real processes"
+	@echo "make test [TEST=FILTER]  all in-process tests, the public items, and the main user stories with real processes"
 	@echo "make test-service [TEST=FILTER]  the other tests that start a service; needs nextest or micromamba"
 	@echo "make test-peers [TEST=FILTER]  the tests with Terraform, a browser, packages, AWS, Kubernetes and clients, and the guides; needs micromamba"
 	@echo "make test-all  those three tiers, and rustdoc"
