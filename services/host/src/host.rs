@@ -126,6 +126,8 @@ pub struct Host {
     restarts: Mutex<Restarts>,
     /// Makes the next round restart every replica.
     clock_went_back: AtomicBool,
+    /// Held from reading the replicas' states until the routes have them. Otherwise a slow reader would replace newer routes with its own.
+    publishing: Mutex<()>,
     changed: Notify,
     reported: Notify,
 }
@@ -281,6 +283,7 @@ impl Host {
             enrolled: AtomicBool::new(false),
             restarts: Mutex::default(),
             clock_went_back: AtomicBool::new(false),
+            publishing: Mutex::default(),
             changed: Notify::new(),
             reported: Notify::new(),
         })
@@ -404,6 +407,8 @@ impl Host {
 
     /// Some replica's state is another: routes at once, reports soon.
     pub fn replica_changed(&self) {
+        let disk_full = self.groups.disk().is_low_on_space();
+        let _publishing = self.publishing.lock();
         let running = self.running();
         let has_right_clock = self.vitals.borrow().clock_ahead_minutes.is_none();
         let has_usable_disk = self.vitals.borrow().disk == DiskState::Serving;
@@ -414,7 +419,7 @@ impl Host {
         });
         let routes: BTreeMap<_, _> = routes.collect();
         let leaders = routes.values().filter(|(_, leader)| *leader).count() as i64;
-        let (replicas, disk_full) = (running.len() as i64, self.groups.disk().is_low_on_space());
+        let replicas = running.len() as i64;
         self.vitals.send_modify(|v| *v = Vitals { replicas, leaders, disk_full, ..*v });
         self.routes.set_replicas(&routes);
         let sizes = running.values().map(|r| (&r.id.cluster, r.meters.nodes())).filter(|(_, nodes)| *nodes > 0);
