@@ -43,6 +43,8 @@ pub struct Meters {
     pub connection_cpu: Arc<OnceLock<ConnectionBudgets>>,
     nodes: AtomicU64,
     window: Mutex<CpuWindow>,
+    /// Several tasks apply the limits. Without this, a slow one would replace newer limits with those that it has read.
+    pub(super) applying: Mutex<()>,
 }
 
 struct CpuWindow {
@@ -61,6 +63,7 @@ impl Meters {
             connection_cpu: Arc::default(),
             nodes: AtomicU64::new(0),
             window: Mutex::new(CpuWindow { began: Instant::now(), used_before: Default::default(), millicores: 0 }),
+            applying: Mutex::default(),
         }
     }
 
