@@ -33,7 +33,7 @@ fn an_unused_cluster_leaves_memory_and_comes_back() {
     assert_eq!(kubectl.object(&["configmap", "kept"])["data"], json!({"a": "b"}));
     assert!(HOSTS.iter().any(|host| metric(&service, host, "wheelhouse_store_load_seconds_count") > Some(0)));
 
-    // A failed handshake is a use that loads no records, so the next unloading has none to drop.
+    // A failed handshake counts as a use but loads no records. The replica must count as unloaded again.
     until_unloaded(&service, 3);
     let distrusting = Https { ca: tenant.api().ca, ..kubectl.https() };
     assert_eq!(distrusting.get("/version").exit, UNTRUSTED_CERTIFICATE);
