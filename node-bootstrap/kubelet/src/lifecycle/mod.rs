@@ -205,11 +205,12 @@ impl Step<'_> {
             }
             let Some((wanted, role)) = find(self.spec, name) else { continue };
             let failed = self.memory.probes.get(&container.id).and_then(|facts| facts.failed);
-            if let Some((probe, seconds)) = failed {
+            // The change comes first. A container that shuts down for it fails its probe, which must not cut its grace period.
+            if container.hash != crate::spec::container::hash(&wanted) && (role == Role::Main || is_sidecar(&wanted)) {
+                self.actions.push(stop(container, spec_grace(self.spec), Why::SpecChanged));
+            } else if let Some((probe, seconds)) = failed {
                 let grace = seconds.map_or_else(|| spec_grace(self.spec), seconds_of);
                 self.actions.push(stop(container, grace, Why::ProbeFailed(probe)));
-            } else if container.hash != crate::spec::container::hash(&wanted) && (role == Role::Main || is_sidecar(&wanted)) {
-                self.actions.push(stop(container, spec_grace(self.spec), Why::SpecChanged));
             }
         }
     }

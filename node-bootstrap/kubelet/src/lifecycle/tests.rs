@@ -771,6 +771,16 @@ fn a_container_that_the_node_stops_restarts_although_it_exits_with_zero() {
 }
 
 #[test]
+fn a_probe_that_fails_during_a_change_of_the_image_does_not_cut_the_grace_period() {
+    let mut world = World::new(simple("Always"));
+    world.settle();
+    world.pod.spec.as_mut().unwrap().containers[0].image = Some("new".into());
+    world.memory.probes.entry("a0".into()).or_default().failed = Some(("Liveness", Some(1)));
+    let actions = world.decide().actions;
+    assert!(matches!(&actions[..], [Action::StopContainer { why: Why::SpecChanged, grace, .. }] if grace.as_secs() == 20), "{actions:?}");
+}
+
+#[test]
 fn a_running_init_container_can_be_debugged_and_keeps_its_image() {
     let mut world = World::new(pod(json!({"initContainers": [{"name": "i", "image": "old"}], "containers": [{"name": "a"}]})));
     world.settle();
