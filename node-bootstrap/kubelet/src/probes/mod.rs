@@ -3,6 +3,7 @@
 mod any;
 mod p521;
 mod run;
+mod status_line;
 
 use std::time::Duration;
 

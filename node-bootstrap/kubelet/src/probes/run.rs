@@ -135,7 +135,7 @@ impl Prober {
             } else if let Some(socket) = &probe.tcp_socket {
                 let (host, port) = address(target, socket.host.as_deref(), &socket.port).map_err(ProbeError::Unknown)?;
                 let connected = TcpStream::connect((host.as_str(), port)).await;
-                connected.map(|_| None).map_err(|error| ProbeError::Failed(format!("dial tcp {host}:{port}: {error}")))
+                connected.map(|_| None).map_err(|error| ProbeError::Failed(dial_failure(&host, port, &error)))
             } else if let Some(grpc) = &probe.grpc {
                 self.grpc(target, u16::try_from(grpc.port).unwrap_or(0), grpc.service.as_deref().unwrap_or_default())
                     .await
@@ -210,7 +210,7 @@ impl Prober {
     /// Sends one request.
     async fn get(&self, at: &Place, get: &HTTPGetAction, agent: &str) -> Result<HttpResponse, String> {
         let Place { https, host, port, path } = at;
-        let stream = TcpStream::connect((host.as_str(), *port)).await.map_err(|error| error.to_string())?;
+        let stream = TcpStream::connect((host.as_str(), *port)).await.map_err(|error| dial_failure(host, *port, &error))?;
         let mut request = http::Request::get(request_target(path));
         let headers = get.http_headers.as_deref().unwrap_or_default();
         let named = |name: &str| headers.iter().any(|header| header.name.eq_ignore_ascii_case(name));
@@ -269,6 +269,15 @@ impl Prober {
             1 => Ok(()),
             status => Err(format!("service unhealthy (responded with {status})")),
         }
+    }
+}
+
+/// In Go's words, which people and alerts search for.
+fn dial_failure(host: &str, port: u16, error: &std::io::Error) -> String {
+    let address = if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") };
+    match error.to_string().split_once(" (os error") {
+        Some((cause, _)) => format!("dial tcp {address}: connect: {}", cause.to_lowercase()),
+        None => format!("dial tcp {address}: {error}"),
     }
 }
 
@@ -331,7 +340,8 @@ where
     // Go's client tolerates these malformed headers.
     builder.allow_spaces_after_header_name_in_responses(true).allow_obsolete_multiline_headers_in_responses(true);
     builder.ignore_invalid_headers_in_responses(true).max_headers(MAX_HEADERS);
-    let handshake = builder.handshake(TokioIo::new(stream));
+    let (reader, writer) = tokio::io::split(stream);
+    let handshake = builder.handshake(TokioIo::new(tokio::io::join(super::status_line::SingleSpace::new(reader), writer)));
     let (mut sender, connection) = handshake.await.map_err(|error| error.to_string())?;
     let talk = async {
         let response = sender.send_request(request).await.map_err(|error| error.to_string())?;
@@ -366,7 +376,10 @@ fn address(target: &Target, host: Option<&str>, port: &IntOrString) -> Result<(S
         }
     };
     let number = number.and_then(|number| u16::try_from(number).ok()).filter(|number| *number > 0);
-    number.map(|number| (host, number)).ok_or_else(|| format!("invalid port: {port:?}"))
+    number.map(|number| (host, number)).ok_or_else(|| match port {
+        IntOrString::Int(number) => format!("invalid port number: {number}"),
+        IntOrString::String(name) => format!("the container has no port named {name:?}"),
+    })
 }
 
 #[cfg(test)]
@@ -416,7 +429,7 @@ mod tests {
             ("/to-ok", "HTTP/1.1 301 Moved\r\nlocation: ok"),
             ("/away", "HTTP/1.1 302 Found\r\nlocation: http://elsewhere.example/bad"),
             ("/loop", "HTTP/1.1 302 Found\r\nlocation: /loop"),
-            ("/sloppy", "HTTP/1.1 200 OK\r\nContent-Type : text/plain\r\nPowered By: a\r\nFolded: a\r\n b"),
+            ("/sloppy", "HTTP/1.1  200  OK\r\nContent-Type : text/plain\r\nPowered By: a\r\nFolded: a\r\n b"),
         ];
         let port = server(heads).await;
         let prober = Prober::new(Runtime::new(std::path::Path::new("/nowhere")), crate::probes::accept_any());
@@ -443,7 +456,7 @@ mod tests {
 
         let nobody: Probe = serde_json::from_value(json!({"httpGet": {"port": 1, "path": "/ready"}})).unwrap();
         let why = prober.probe(&target, &nobody).await.unwrap_err().to_string();
-        assert!(why.starts_with("Get \"http://127.0.0.1:1/ready\": Connection refused"), "{why}");
+        assert!(why.starts_with("Get \"http://127.0.0.1:1/ready\": dial tcp 127.0.0.1:1: connect: connection refused"), "{why}");
     }
 
     #[test]
