@@ -19,6 +19,7 @@ mod driver;
 mod forward;
 mod forwarding;
 mod interface;
+mod metrics;
 mod ports;
 mod server;
 mod shared_port;

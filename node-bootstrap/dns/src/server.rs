@@ -10,6 +10,7 @@ use crate::answer::{Decision, Origin, decide, decode, encode_datagram};
 use crate::cache::{Cache, Upstream};
 use crate::forward::Upstreams;
 use crate::forwarding::Forwarding;
+use crate::metrics::QueryMetrics;
 use crate::zone::Zone;
 
 pub struct Server {
@@ -20,6 +21,7 @@ pub struct Server {
     from_zone: Counter,
     from_cache: Counter,
     forwarded: Counter,
+    queries: QueryMetrics,
 }
 
 /// The zone, and whether it is all there.
@@ -75,6 +77,7 @@ impl Server {
             from_zone: counter("zone"),
             from_cache: counter("cache"),
             forwarded: counter("upstream"),
+            queries: QueryMetrics::new(metrics),
         }
     }
 
@@ -122,6 +125,12 @@ impl Server {
                 }
             }
         }
+    }
+
+    /// Counts a reply to a query that arrived at `received`.
+    pub fn count(&self, protocol: &'static str, reply: &Reply, received: Instant) {
+        let kind = reply.request.queries.first().map(Query::query_type);
+        self.queries.record(protocol, kind, reply.message.metadata.response_code, received.elapsed());
     }
 
     /// Asks other servers, and remembers what they say.

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
@@ -36,9 +36,11 @@ pub fn serve_datagrams(tasks: &Tasks, socket: UdpSocket, server: Arc<Server>) {
             let Some(received) = received else { return };
             // The error of an earlier send (the peer's port is closed) arrives here; it concerns nobody else.
             let Ok((length, peer)) = received else { continue };
+            let arrived = Instant::now();
             match server.take(&buffer[..length]) {
                 Taken::Nothing => {}
                 Taken::Reply(reply) => {
+                    server.count("udp", &reply, arrived);
                     if let Some(bytes) = reply.datagram() {
                         let _ = socket.send_to(&bytes, peer).await;
                     }
@@ -49,6 +51,7 @@ pub fn serve_datagrams(tasks: &Tasks, socket: UdpSocket, server: Arc<Server>) {
                     owner.spawn("dns forward", async move {
                         let reply = server.forward(forward).await;
                         drop(permit);
+                        server.count("udp", &reply, arrived);
                         if let Some(bytes) = reply.datagram() {
                             let _ = socket.send_to(&bytes, peer).await;
                         }
@@ -94,11 +97,13 @@ async fn converse(mut stream: TcpStream, server: &Server) -> std::io::Result<()>
         let mut bytes = vec![0; length];
         let Ok(read) = tokio::time::timeout(IDLE, stream.read_exact(&mut bytes)).await else { return Ok(()) };
         read?;
+        let arrived = Instant::now();
         let reply = match server.take(&bytes) {
             Taken::Nothing => return Ok(()),
             Taken::Reply(reply) => reply,
             Taken::Forward(forward) => server.forward(forward).await,
         };
+        server.count("tcp", &reply, arrived);
         let Some(bytes) = reply.stream() else { return Ok(()) };
         stream.write_all(&bytes).await?;
     }
