@@ -44,6 +44,9 @@ const NFTABLES_MODE: Version = Version(5, 13);
 /// Below this much available memory pods are evicted, as upstream's default and this program's own kubelet have it.
 const MEMORY_RESERVE: &str = "100Mi";
 
+/// A large program can take seconds to load from a cold disk.
+const HELP_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(30);
+
 #[derive(Debug, thiserror::Error)]
 pub enum StockError {
     #[error("{0} is not installed; --stock needs kubelet and kube-proxy in PATH")]
@@ -80,12 +83,22 @@ pub async fn start(layout: &Layout, file: &NodeFile, network: &ClusterNetwork, t
         let failed = |source| StockError::Cgroup { path: file.cgroup_root.clone(), source };
         wheelhouse_kubelet::pods::cgroup::create_root(&file.cgroup_root).map_err(failed)?;
     }
-    for program in programs(layout, file) {
+    let [mut kubelet, proxy] = programs(layout, file);
+    // Otherwise cAdvisor asks the distribution's containerd, and has no series of containers. The flag is deprecated, and has no other form.
+    if has_flag(&kubelet, "--containerd ").await {
+        kubelet.arguments.push(format!("--containerd={}", layout.socket(file).display()));
+    }
+    for program in [kubelet, proxy] {
         // Of an agent that was killed.
         supervise::end_others(&program).await;
         tasks.spawn(program.name, supervise::run(program, tasks.stop_signal()));
     }
     Ok(())
+}
+
+async fn has_flag(program: &Program, flag: &str) -> bool {
+    let help = tokio::process::Command::new(&program.program).arg("--help").kill_on_drop(true).output();
+    matches!(tokio::time::timeout(HELP_TIMEOUT, help).await, Ok(Ok(help)) if String::from_utf8_lossy(&help.stdout).contains(flag))
 }
 
 /// Makes both programs read their CAs and certificates again.
