@@ -219,12 +219,24 @@ pub fn shims(layout: &Layout) -> Vec<PathBuf> {
 
 /// Brings the archives of the node's folder `images` into its runtime, before pods ask for them. One that cannot be read holds nothing up.
 pub async fn seed(layout: &Layout) {
-    let archives = std::fs::read_dir(layout.images()).into_iter().flatten().flatten().map(|entry| entry.path());
-    for archive in archives.filter(|path| path.extension().is_some_and(|extension| extension == "tar")) {
-        if let Err(error) = import_from(&layout.containerd_socket(), &archive, Vec::new()).await {
-            tracing::warn!(archive = %archive.display(), %error, "skipped an image archive");
+    seed_and_report(layout).await;
+}
+
+/// Like [`seed`], and returns a sentence for each archive that it skipped.
+pub(crate) async fn seed_and_report(layout: &Layout) -> Vec<String> {
+    let mut skipped = Vec::new();
+    for archive in std::fs::read_dir(layout.images()).into_iter().flatten().flatten().map(|entry| entry.path()) {
+        let error = match archive.extension().and_then(|extension| extension.to_str()) {
+            Some("tar") => import_from(&layout.containerd_socket(), &archive, Vec::new()).await.err().map(|error| error.to_string()),
+            Some("gz" | "tgz" | "zst" | "xz" | "bz2") => Some("it is compressed; decompress it, or use `wheelhouse image load`".to_owned()),
+            _ => None,
+        };
+        if let Some(error) = error {
+            tracing::warn!(archive = %archive.display(), error, "skipped an image archive");
+            skipped.push(format!("Skipped {}: {error}", archive.display()));
         }
     }
+    skipped
 }
 
 /// Brings an image archive into the runtime.

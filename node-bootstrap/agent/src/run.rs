@@ -97,9 +97,10 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
     }
     let runtime = Runtime::new(&layout.socket(&file));
     crate::cni_dirs::prepare(&layout, &file)?;
+    let mut skipped_archives = Vec::new();
     if file.runtime_socket.is_none() {
         containerd::ensure(&layout, &file, &runtime).await?;
-        containerd::seed(&layout).await;
+        skipped_archives = containerd::seed_and_report(&layout).await;
     }
     let authority = layout.text(&layout.ca())?;
     let transport = NodeTransport::new(file.target(), authority.clone(), &layout.text(&layout.client())?)?;
@@ -148,6 +149,9 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
             let kubelet = wheelhouse_kubelet::start_with_trash(config, client.clone(), &file.endpoint, clock, Some(Arc::clone(&trash)), &tasks)?;
             if !is_on_trial {
                 kubelet.pod_check.set(Outcome::Pending);
+            }
+            for message in skipped_archives {
+                kubelet.warn("InvalidImageArchive", message);
             }
             watched.get_or_init(|| kubelet.server.clone());
             graceful.get_or_init(|| Arc::clone(&kubelet.shutdown));

@@ -9,7 +9,7 @@ use k8s_openapi::api::core::v1::{Node, Pod};
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch};
 use wheelhouse_base::Clock;
-use wheelhouse_client::events::EventRecorder;
+use wheelhouse_client::events::{EventQueue, EventRecorder};
 use wheelhouse_client::informer::{Objects, Resource, keep};
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_kinds::plan::EventType;
@@ -22,7 +22,7 @@ use crate::node::heartbeat::Heartbeat;
 use crate::node::housekeeping::Housekeeping;
 use crate::node::minor::ClusterMinor;
 use crate::node::pod_check::PodCheck;
-use crate::node::{derived, events as node_events, machine, resolver};
+use crate::node::{derived, events as node_events, machine, resolver, system_oom};
 use crate::plugins::Plugins;
 use crate::pods::{ApiPods, Command, Executor, ExecutorParts, Manager, Services, Shared, files};
 use crate::probes::Prober;
@@ -45,6 +45,15 @@ pub struct Kubelet {
     pub server: Server,
     pub shutdown: Arc<Shutdown>,
     pub pod_check: PodCheck,
+    node_name: String,
+    events: EventQueue,
+}
+
+impl Kubelet {
+    /// Records a warning about this Node.
+    pub fn warn(&self, reason: &str, message: String) {
+        self.events.push(node_events::about(&self.node_name, EventType::Warning, reason, message));
+    }
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -137,7 +146,9 @@ pub fn start_with_trash(
         services: Arc::clone(&services),
         managers: managers.clone(),
     }));
+    let images = Arc::clone(&executor.images);
     let server = Server::new(ServerParts {
+        images: Arc::clone(&images),
         config: Arc::clone(&config),
         shared: Arc::clone(&shared),
         runtime: runtime.clone(),
@@ -153,7 +164,6 @@ pub fn start_with_trash(
     let (files_sender, files) = watch::channel(BTreeMap::new());
     let mirrored = (api.clone(), files.clone());
     let registered = Arc::new(ArcSwap::from_pointee(None));
-    let images = Arc::clone(&executor.images);
     let manager = Manager { executor, shared: Arc::clone(&shared), api, files, commands: received, pressure: Arc::clone(&pressure), minor };
 
     let stop = || tasks.stop_signal();
@@ -162,14 +172,14 @@ pub fn start_with_trash(
     tasks.spawn("heartbeat", heartbeat.run(stop(), Arc::clone(&registered)));
     tasks.spawn("pods", manager.run(stop()));
     let labelled = Arc::clone(&shared);
-    let (node_name, mut was_cordoned) = (config.node_name.clone(), false);
+    let (node_name, cordons, mut was_cordoned) = (config.node_name.clone(), events.clone(), false);
     let tell = move |nodes: &Objects<Node>| {
         let node = nodes.values().next();
         *labelled.node_labels.write() = node.and_then(|node| node.metadata.labels.clone()).unwrap_or_default();
         held_sender.send_replace(node.and_then(|node| node.status.clone()));
         let is_cordoned = node.map_or(was_cordoned, |node| node.spec.as_ref().and_then(|spec| spec.unschedulable) == Some(true));
         if std::mem::replace(&mut was_cordoned, is_cordoned) != is_cordoned {
-            events.push(node_events::cordon_changed(&node_name, is_cordoned));
+            cordons.push(node_events::cordon_changed(&node_name, is_cordoned));
         }
     };
     watch_all(tasks, &client, "nodes", format!("metadata.name={}", config.node_name), tell);
@@ -188,7 +198,10 @@ pub fn start_with_trash(
     tasks.spawn("mirror pods", mirror(client.clone(), mirrored, registered, stop()));
     tasks.spawn_until_stopped("resolv.conf", resolver::follow(config.resolv_conf.clone(), Arc::clone(&facts)));
     tasks.spawn("derived state", derived::maintain(Arc::clone(&config), Arc::clone(&facts), Arc::clone(&shared), stop()));
+    let node_name = config.node_name.clone();
+    tasks.spawn_until_stopped("system OOM", system_oom::report(node_name.clone(), events.clone()));
     let keeping = Housekeeping {
+        events: events.clone(),
         trash,
         facts,
         images,
@@ -201,7 +214,7 @@ pub fn start_with_trash(
         commands: commands.clone(),
     };
     tasks.spawn("housekeeping", keeping.run(stop()));
-    Ok(Kubelet { shared, commands, runtime, server, shutdown, pod_check })
+    Ok(Kubelet { shared, commands, runtime, server, shutdown, pod_check, node_name, events })
 }
 
 /// Passes on all objects of a core resource after each change.

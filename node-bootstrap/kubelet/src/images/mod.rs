@@ -6,19 +6,25 @@
 //! ```
 //!
 //! A provider with `tokenAttributes` acts for the pod's service account, and its images are restricted to that account.
+//! Images from `wheelhouse image load` arrive through `uploads` and `import`, and are open to every pod.
 
 mod accounts;
+pub(crate) mod import;
 mod keyring;
+mod loaded;
 mod providers;
 mod records;
+pub(crate) mod uploads;
 
 use std::num::NonZeroU16;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use tokio::sync::{OwnedMutexGuard, Semaphore};
+use tokio::sync::{Mutex, OwnedMutexGuard, Semaphore};
 
 use crate::locks::KeyedLocks;
+use loaded::Loaded;
+use uploads::Uploads;
 
 pub use accounts::Puller;
 pub use keyring::{Credential, from_secret};
@@ -54,6 +60,10 @@ impl Default for ImageSettings {
 pub struct Images {
     pub records: Records,
     pub slots: Semaphore,
+    pub(crate) loaded: Loaded,
+    pub(crate) uploads: Uploads,
+    /// Held while a loaded image is imported or removed.
+    importing: Mutex<()>,
     /// An error here fails only the pulls that need a provider, so that a bad file does not take the node down.
     providers: Result<Providers, ProviderConfigError>,
     docker_config: PathBuf,
@@ -66,6 +76,9 @@ impl Images {
         Self {
             records: Records::open(root.join("image-pulls.json")),
             slots: Semaphore::new(settings.max_parallel_pulls.get().into()),
+            loaded: Loaded::open(root.join("loaded-images.json")),
+            uploads: Uploads::new(root.join("image-uploads")),
+            importing: Mutex::default(),
             providers: Providers::load(settings).inspect_err(|error| tracing::error!(%error, "image credential providers are disabled")),
             docker_config: root.join("config.json"),
             locks: KeyedLocks::default(),

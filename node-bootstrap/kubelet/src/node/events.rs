@@ -4,6 +4,8 @@ use k8s_openapi::api::core::v1::{Node, NodeStatus};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use wheelhouse_kinds::plan::{EventNote, EventType};
 
+use super::eviction::Resource;
+
 /// A condition, and the reasons for its changes to true and to false.
 const TRANSITIONS: [(&str, &str, &str); 4] = [
     ("MemoryPressure", "NodeHasInsufficientMemory", "NodeHasSufficientMemory"),
@@ -20,6 +22,10 @@ pub(crate) fn about(node: &str, kind: EventType, reason: &str, message: String) 
 
 pub(crate) fn cordon_changed(node: &str, is_cordoned: bool) -> EventNote {
     status_changed(node, if is_cordoned { "NodeNotSchedulable" } else { "NodeSchedulable" })
+}
+
+pub(super) fn threshold_met(node: &str, resource: Resource) -> EventNote {
+    about(node, EventType::Warning, "EvictionThresholdMet", format!("Attempting to reclaim {}", resource.name()))
 }
 
 /// The events of a status that has replaced `old`.

@@ -51,7 +51,7 @@ impl Resource {
     }
 
     /// The name in messages.
-    fn name(self) -> &'static str {
+    pub(super) fn name(self) -> &'static str {
         match self {
             Resource::Memory => "memory",
             Resource::Disk | Resource::ImageDisk => "ephemeral-storage",

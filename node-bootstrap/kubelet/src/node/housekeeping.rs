@@ -15,13 +15,14 @@ use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use wheelhouse_base::Clock;
+use wheelhouse_client::events::EventQueue;
 use wheelhouse_runtime::Stop;
 
 use super::eviction::{self, Candidate, Measured, Resource, Seen};
 use super::garbage::Known;
 use super::local_storage::{self, Used};
-use super::machine;
 use super::object::Pressure;
+use super::{events, machine};
 use crate::config::KubeletConfig;
 use crate::cri::{Folders, Runtime, Usage};
 use crate::images::Images;
@@ -60,6 +61,7 @@ pub struct Housekeeping {
     pub pressure: Arc<Mutex<Pressure>>,
     pub shared: Arc<Shared>,
     pub commands: mpsc::Sender<Command>,
+    pub events: EventQueue,
 }
 
 impl Housekeeping {
@@ -77,6 +79,10 @@ impl Housekeeping {
                 victim.as_ref().is_some_and(|(uid, at)| at.elapsed() < EVICTION && self.shared.pod(uid).is_some_and(|view| !view.finished));
             let (mut measured, mut short) = self.measure().await;
             *self.pressure.lock() = seen.note(&short, self.clock.now());
+            if let Some(resource) = short.first() {
+                self.events.push(events::threshold_met(&self.config.node_name, *resource));
+            }
+            self.images.uploads.sweep(short.contains(&Resource::Disk));
             if short.iter().any(|resource| *resource != Resource::Memory) {
                 ballast.release_if_exhausted(measured.disk);
                 self.remove_finished_containers().await;
@@ -180,6 +186,7 @@ impl Housekeeping {
                 Err(_) => return,
             }
         }
+        used.extend(images.iter().filter(|image| !self.images.loaded.names_of(image).is_empty()).map(|image| image.id.clone()));
         let now = self.clock.now();
         known.note(&images, &used, now);
         let max_age = self.config.containers.image_maximum_gc_age.filter(|_| self.shared.is_complete());

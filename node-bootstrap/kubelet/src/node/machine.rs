@@ -96,6 +96,11 @@ pub fn memory() -> Memory {
     parse_memory(&fs::read_to_string("/proc/meminfo").unwrap_or_default())
 }
 
+pub(crate) fn swap() -> Memory {
+    let text = line("/proc/meminfo");
+    Memory { total: meminfo_bytes(&text, "SwapTotal"), available: meminfo_bytes(&text, "SwapFree") }
+}
+
 /// The machine's anonymous memory in bytes, and its page faults since the boot.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Paging {

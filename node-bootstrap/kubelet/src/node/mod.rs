@@ -16,3 +16,4 @@ pub mod object;
 pub mod pod_check;
 pub mod resize_queue;
 pub(crate) mod resolver;
+pub(crate) mod system_oom;

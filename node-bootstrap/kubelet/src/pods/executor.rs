@@ -269,7 +269,8 @@ impl Executor {
         let inputs = Inputs { pod, node: &facts, ips, references, tokens };
         // A pod has an address as soon as it has a sandbox.
         let volumes = Volumes { folder: self.folder(pod), inputs, claimed, first: ips.is_empty(), now: self.clock.now() };
-        let places = volumes.prepare().await.map_err(|error| error.to_string())?;
+        let measured = |plugin: &str, took, succeeded| self.runtime.instruments.storage_operation(plugin, "volume_mount", took, succeeded);
+        let places = volumes.prepare_and_measure(measured).await.map_err(|error| error.to_string())?;
         volumes.group_conflicts().for_each(|warning| self.event(pod, EventType::Warning, "AlreadyMountedVolume", warning));
         Ok(places)
     }
@@ -296,7 +297,9 @@ impl Executor {
             let handler = self.handler(pod).await?;
             let (config, _) = self.sandbox_config(pod, attempt, &handler)?;
             if config.hostname.len() > sandbox::KERNEL_MAX {
-                return Err(format!("the pod's FQDN {} exceeds the host name limit of {} characters", config.hostname, sandbox::KERNEL_MAX));
+                let (name, limit) = (&config.hostname, sandbox::KERNEL_MAX);
+                let cause = format!("FQDN {name} is too long ({limit} characters is the max, {} characters requested)", name.len());
+                return Err(format!("failed to construct FQDN from pod hostname and cluster domain, {cause}"));
             }
             sandbox_queue::run(&self.sandboxes, self.runtime.run_sandbox(config, handler)).await.map_err(text)
         };
@@ -369,7 +372,7 @@ impl Executor {
         if let Some(hook) = wanted.lifecycle.as_ref().and_then(|lifecycle| lifecycle.post_start.as_ref()) {
             let target = Target { container: wanted.clone(), container_id: id.clone(), pod_ip: pod_ip(runtime, &self.facts.load(), pod) };
             if let Err(why) = self.hook(pod, &target, hook, Duration::from_secs(3600)).await {
-                self.container_event(pod, name, EventType::Warning, "FailedPostStartHook", format!("PostStartHook failed: {why}"));
+                self.hook_failed(pod, name, "PostStartHook", &why);
                 self.container_event(pod, name, EventType::Normal, "Killing", "FailedPostStartHook".to_owned());
                 let (grace, started) = (crate::lifecycle::grace_of(pod), Instant::now());
                 self.pre_stop(pod, &target, grace).await;
@@ -392,8 +395,14 @@ impl Executor {
         if let Some(hook) = hook.filter(|_| !grace.is_zero())
             && let Err(why) = self.hook(pod, target, hook, grace).await
         {
-            self.container_event(pod, &target.container.name, EventType::Warning, "FailedPreStopHook", format!("PreStopHook failed: {why}"));
+            self.hook_failed(pod, &target.container.name, "PreStopHook", &why);
         }
+    }
+
+    /// As in Kubernetes, only the node's log has the cause, because a hook's output may hold secrets.
+    fn hook_failed(&self, pod: &Pod, container: &str, hook: &str, cause: &str) {
+        tracing::warn!(pod = crate::spec::full_name(pod), container, hook, cause, "a lifecycle hook failed");
+        self.container_event(pod, container, EventType::Warning, &format!("Failed{hook}"), format!("{hook} failed"));
     }
 
     /// Pulls the images that are volumes of the container. Returns those that the runtime mounts, and mounts the others once for the pod.
@@ -472,7 +481,8 @@ impl Executor {
             handler: runtime.handler(),
             image_volumes,
         };
-        for part in container::sub_paths(&parts).map_err(|error| failed(error.0))? {
+        let sub_paths = container::sub_paths(&parts).map_err(|error| failed(error.0))?;
+        for part in &sub_paths {
             let is_read_only = claims::is_read_only_local(pod, &claimed, &volumes, &part.volume);
             let mounted = if is_read_only { part.mount_existing().await } else { part.mount().await };
             mounted.map_err(|error| failed(format!("failed to prepare subPath {:?}: {error}", part.path)))?;
@@ -485,7 +495,9 @@ impl Executor {
             }
         }
         self.managers.configure(pod, wanted, &mut config).await.map_err(retried("CreateContainerConfigError"))?;
-        let mounts: Vec<_> = config.mounts.iter().map(|mount| (mount.container_path.as_str(), mount.host_path.as_str())).collect();
+        let whole = |path: &str| sub_paths.iter().find(|part| part.is_whole() && part.at.as_os_str() == path).and_then(|part| part.volume.to_str());
+        let mounts: Vec<_> =
+            config.mounts.iter().map(|mount| (mount.container_path.as_str(), whole(&mount.host_path).unwrap_or(&mount.host_path))).collect();
         let created = crate::volumes::nested::create_mount_points(pod, &volumes, &mounts).await;
         created.map_err(|error| failed(format!("failed to create a mount point inside a volume: {error}")))?;
         let round = pod.spec.as_ref().map_or(0, |spec| restart_all::round(spec, runtime));
@@ -520,7 +532,7 @@ impl Executor {
 
     async fn stop(&self, pod: &Pod, runtime: &PodRuntime, (id, name): (&str, &str), grace: Duration, why: &Why) -> Result<(), Refusal> {
         let message = match why {
-            Why::ProbeFailed(probe) => format!("Container {name} failed {} probe, will be restarted", probe.to_lowercase()),
+            Why::ProbeFailed(probe) => super::events::probe_failed(pod, name, probe),
             Why::Resized => format!("Container {name} resize requires restart"),
             Why::SpecChanged => format!("Container {name} definition changed, will be restarted"),
             _ => format!("Stopping container {name}"),

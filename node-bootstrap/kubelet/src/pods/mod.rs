@@ -4,6 +4,7 @@ mod affinity;
 mod back_off;
 mod certificates;
 pub mod cgroup;
+pub(crate) mod cgroup_details;
 pub(crate) mod cgroup_limits;
 mod events;
 mod executor;

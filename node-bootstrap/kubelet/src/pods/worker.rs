@@ -418,7 +418,7 @@ impl Worker {
             loop {
                 let answer = executor.prober.probe(&target, &probe).await;
                 if let Err(ProbeError::Unknown(why)) = &answer {
-                    warn("Unhealthy", format!("{} probe errored: {why}", kind.name()));
+                    warn("Unhealthy", format!("{} probe errored and resulted in unknown state: {why}", kind.name()));
                     tokio::time::sleep(probes::period(&probe)).await;
                     continue;
                 }
@@ -495,7 +495,7 @@ impl Worker {
         // A rejection, an eviction or a deadline.
         if let Some(reason) = computed.reason.as_ref().filter(|_| self.pod.status.as_ref().is_none_or(|old| old.reason != computed.reason)) {
             let kind = if matches!(reason.as_str(), "DeadlineExceeded" | "Terminated") { EventType::Normal } else { EventType::Warning };
-            self.executor.note(&self.pod, kind, reason, meta(&computed.message).to_owned());
+            self.executor.note(&self.pod, kind, reason, meta(&computed.message).trim_start_matches("Pod was rejected: ").to_owned());
         }
         self.executor.runtime.instruments.pod_status(self.pod.status.as_ref(), &computed, now.since(self.memory.first_seen));
         self.executor.runtime.instruments.count_terminations(self.pod.status.as_ref(), &computed);

@@ -118,7 +118,7 @@ impl Instruments {
 
     pub fn storage_operation(&self, plugin: &str, operation: &str, took: Duration, succeeded: bool) {
         let status = if succeeded { "success" } else { "fail-unknown" };
-        let labels = [("operation_name", operation), ("volume_plugin", plugin), ("status", status)];
+        let labels = [("operation_name", operation), ("volume_plugin", plugin), ("status", status), ("migrated", "false")];
         self.metrics.histogram("storage_operation_duration_seconds", "Time of a volume operation.", SECONDS, &labels).observe(took.as_secs_f64());
         self.metrics.counter("storage_operation_errors_total", "Failed volume operations.", &labels[..2]).add(u64::from(!succeeded));
     }

@@ -9,10 +9,12 @@
 //! interface has no authentication. Authorization comes before routing, so that a stranger does not learn which pods there are.
 
 mod answer;
+mod cadvisor;
 mod checkpoint;
 mod container_logs;
 mod gate;
 mod health;
+mod images;
 pub mod instruments;
 mod journal;
 mod log_query;
@@ -46,6 +48,7 @@ use wheelhouse_runtime::{Metrics, Tasks};
 
 use crate::config::KubeletConfig;
 use crate::cri::Runtime;
+use crate::images::Images;
 use crate::logs::FolderWatches;
 use crate::managers::Managers;
 use crate::pods::{PodView, Shared};
@@ -74,6 +77,7 @@ struct State {
     config: Arc<KubeletConfig>,
     shared: Arc<Shared>,
     runtime: Runtime,
+    images: Arc<Images>,
     facts: Arc<ArcSwap<NodeFacts>>,
     managers: Managers,
     instruments: Instruments,
@@ -98,6 +102,7 @@ pub struct Parts {
     pub config: Arc<KubeletConfig>,
     pub shared: Arc<Shared>,
     pub runtime: Runtime,
+    pub images: Arc<Images>,
     pub facts: Arc<ArcSwap<NodeFacts>>,
     pub client: Client,
     pub managers: Managers,
@@ -109,14 +114,30 @@ pub struct Parts {
 
 impl Server {
     pub fn new(parts: Parts) -> Self {
-        let Parts { config, shared, runtime, facts, client, managers, instruments, clock, tasks } = parts;
+        let Parts { config, shared, runtime, images, facts, client, managers, instruments, clock, tasks } = parts;
         let gate = Gate::new(client, &config.node_name, &config.authority, Arc::clone(&clock));
         let (watches, started) = (FolderWatches::new(), clock.now());
         tasks.spawn("watch logs", watches.clone().run(tasks.stop_signal()));
         let (metrics, rates) = (Metrics::default(), Rates::default());
         let (included, volumes) = (OnceLock::new(), VolumeStats::new());
-        let state =
-            State { config, shared, runtime, facts, managers, instruments, gate, watches, metrics, included, rates, volumes, clock, started, tasks };
+        let state = State {
+            config,
+            shared,
+            runtime,
+            images,
+            facts,
+            managers,
+            instruments,
+            gate,
+            watches,
+            metrics,
+            included,
+            rates,
+            volumes,
+            clock,
+            started,
+            tasks,
+        };
         Self(Arc::new(state))
     }
 
@@ -212,7 +233,9 @@ impl State {
         }
         let route = Route::of(&method, &path);
         let label = route.as_ref().map_or("", Route::label);
-        let labels = [("method", method.as_str()), ("path", label), ("server_type", "readwrite")];
+        let is_long = matches!(route, Ok(Route::Exec(_) | Route::Attach(_) | Route::PortForward(_)));
+        let labels =
+            [("long_running", if is_long { "true" } else { "false" }), ("method", method.as_str()), ("path", label), ("server_type", "readwrite")];
         // Other methods than these lead nowhere and would be series without end.
         if matches!(method, Method::GET | Method::POST) {
             self.metrics
@@ -247,10 +270,10 @@ impl State {
             }
             Route::Metrics(Page::Resource) => answer::metrics(pages::resource(&stats::read(self).await)),
             Route::Metrics(Page::Cadvisor) => {
-                let cpus = u32::try_from(self.facts.load().allocatable_cpu_milli / 1000).unwrap_or(0);
                 let images = self.runtime.images().await.unwrap_or_default();
                 let pause = images.iter().filter(|image| crate::node::garbage::is_pause(image)).find_map(|image| image.tags.first());
-                answer::metrics(pages::cadvisor(&stats::read(self).await, cpus, pause.map_or("pause", String::as_str)))
+                let (reading, machine) = (stats::read(self).await, crate::node::machine::read());
+                answer::metrics(cadvisor::page(&reading, &machine, self.facts.load().cgroup_v2, pause.map_or("pause", String::as_str)))
             }
             Route::Metrics(Page::Probes) => answer::metrics(pages::probes(self)),
             Route::Metrics(Page::Slis) => answer::metrics(pages::slis(self, self.health().status().is_success())),
@@ -261,6 +284,7 @@ impl State {
             Route::PortForward(named) => streams::serve(self, streams::Kind::PortForward, &named, &query, request).await,
             Route::Run(named) => self.run_command(&named, &query).await,
             Route::Checkpoint(named) => checkpoint::serve(self, &named, &query).await,
+            Route::Images(upload) => images::serve(self, upload, &query, request).await,
         }
     }
 

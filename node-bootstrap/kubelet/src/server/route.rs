@@ -28,6 +28,8 @@ pub enum Route {
     PortForward(Named),
     Run(Named),
     Checkpoint(Named),
+    /// The loaded images, or the upload with this ID.
+    Images(Option<String>),
 }
 
 /// Pages of metrics.
@@ -65,6 +67,8 @@ impl Route {
             ["metrics", "slis"] => Self::Metrics(Page::Slis),
             ["containerLogs", namespace, pod, container] => Self::Logs(named(namespace, pod, None, container)?),
             ["checkpoint", namespace, pod, container] => Self::Checkpoint(named(namespace, pod, None, container)?),
+            ["images"] => Self::Images(None),
+            ["images", "uploads", id] => Self::Images(Some(id.to_owned())),
             ["logs", ref rest @ ..] => Self::NodeLogs(rest.join("/")),
             ["exec", ref rest @ ..] => Self::Exec(container(rest)?),
             ["attach", ref rest @ ..] => Self::Attach(container(rest)?),
@@ -77,6 +81,8 @@ impl Route {
         let allowed: &[Method] = match route {
             Self::Exec(_) | Self::Attach(_) | Self::PortForward(_) => &[Method::GET, Method::POST],
             Self::Run(_) | Self::Checkpoint(_) => &[Method::POST],
+            Self::Images(None) => &[Method::GET, Method::DELETE],
+            Self::Images(Some(_)) => &[Method::PUT, Method::POST],
             _ => &[Method::GET],
         };
         if allowed.contains(method) { Ok(route) } else { Err(Lost::MethodNotAllowed) }
@@ -102,6 +108,7 @@ impl Route {
             Self::PortForward(_) => "portForward",
             Self::Run(_) => "run",
             Self::Checkpoint(_) => "checkpoint",
+            Self::Images(_) => "images",
         }
     }
 }
@@ -192,7 +199,7 @@ mod tests {
         assert_eq!(subresources("/stats/summary"), ["stats"]);
         assert_eq!(subresources("/metrics/resource"), ["metrics"]);
         assert_eq!(subresources("/logs/syslog"), ["log"]);
-        for path in ["/exec/a/b/c", "/containerLogs/a/b/c", "/podsx", "/"] {
+        for path in ["/exec/a/b/c", "/containerLogs/a/b/c", "/podsx", "/", "/images/uploads/a"] {
             assert_eq!(subresources(path), ["proxy"], "{path}");
         }
     }

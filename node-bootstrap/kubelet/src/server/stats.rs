@@ -40,6 +40,7 @@ pub(super) struct Reading {
 pub(super) struct NodeReading {
     pub(super) cpu_nanos: u64,
     pub(super) memory: machine::Memory,
+    pub(super) swap: machine::Memory,
     pub(super) paging: machine::Paging,
     pub(super) pods: Option<CgroupUsage>,
     pub(super) network: Vec<Interface>,
@@ -54,6 +55,8 @@ pub(super) struct NodeReading {
 pub(super) struct PodReading {
     pub(super) view: PodView,
     pub(super) usage: Option<CgroupUsage>,
+    /// Bytes, or 0 without a limit.
+    pub(super) memory_limit: u64,
     pub(super) network: Option<Vec<Interface>>,
     /// The cgroup of the sandbox that owns the network.
     pub(super) sandbox_cgroup: String,
@@ -112,11 +115,13 @@ pub(super) async fn read(state: &State) -> Reading {
         });
         let (usage, stalls) = (usage::read(&cgroup, facts.cgroup_v2), Stalls::of_cgroup(&cgroup, facts.cgroup_v2));
         let sandbox_cgroup = sandbox.unwrap_or_default();
-        pods.push(PodReading { usage, network, sandbox_cgroup, containers, volumes: state.volumes.of(&view.pod), stalls, view });
+        let memory_limit = CgroupLimits::read(&cgroup, facts.cgroup_v2).memory;
+        pods.push(PodReading { usage, memory_limit, network, sandbox_cgroup, containers, volumes: state.volumes.of(&view.pod), stalls, view });
     }
     let node = NodeReading {
         cpu_nanos: machine::cpu_nanos(),
         memory: machine::memory(),
+        swap: machine::swap(),
         paging: machine::paging(),
         pods: usage::read(&cgroups::root(&facts), facts.cgroup_v2),
         network: usage::node_network(),
@@ -129,7 +134,7 @@ pub(super) async fn read(state: &State) -> Reading {
     Reading { at: state.clock.now(), node, pods }
 }
 
-fn log_bytes(state: &State, pod: &Pod, container: &str) -> u64 {
+pub(super) fn log_bytes(state: &State, pod: &Pod, container: &str) -> u64 {
     let m = &pod.metadata;
     let folder = state.config.pod_logs(meta(&m.namespace), meta(&m.name), meta(&m.uid)).join(container);
     let files = std::fs::read_dir(folder).into_iter().flatten().flatten();
@@ -201,8 +206,8 @@ fn summary(state: &State, reading: &Reading) -> Value {
         }
         cpu
     };
-    let pods: Vec<Value> = reading.pods.iter().map(|pod| pod_stats(pod, &time, &cpu, reading.node.disk)).collect();
-    let NodeReading { memory, paging, network, disk, images, layers, .. } = &reading.node;
+    let pods: Vec<Value> = reading.pods.iter().map(|pod| pod_stats(pod, &time, &cpu, &reading.node)).collect();
+    let NodeReading { memory, swap, paging, network, disk, images, layers, .. } = &reading.node;
     let used = memory.total.saturating_sub(memory.available);
     let mut node = json!({
         "nodeName": state.config.node_name,
@@ -210,6 +215,7 @@ fn summary(state: &State, reading: &Reading) -> Value {
         "cpu": cpu(NODE, reading.node.cpu_nanos),
         "memory": {"time": time, "availableBytes": memory.available, "usageBytes": used, "workingSetBytes": used,
             "rssBytes": paging.rss, "pageFaults": paging.faults, "majorPageFaults": paging.major_faults},
+        "swap": {"time": time, "swapAvailableBytes": swap.available, "swapUsageBytes": swap.total.saturating_sub(swap.available)},
         "network": network_stats(network, &time),
         "fs": space(*disk, &time),
         "rlimit": {"time": time, "maxpid": machine::max_pid(), "curproc": machine::processes()},
@@ -217,7 +223,7 @@ fn summary(state: &State, reading: &Reading) -> Value {
     add_stalls(&mut node, &reading.node.stalls, &time);
     if let Some(pods) = &reading.node.pods {
         node["systemContainers"] = json!([{"name": "pods", "startTime": rfc3339(state.started),
-            "cpu": cpu("pods", pods.cpu_nanos), "memory": memory_stats(pods, &time)}]);
+            "cpu": cpu("pods", pods.cpu_nanos), "memory": memory_stats(pods, &time), "swap": {"time": time, "swapUsageBytes": pods.swap}}]);
         add_stalls(&mut node["systemContainers"][0], &reading.node.pods_stalls, &time);
     }
     if let Some(images) = images {
@@ -226,7 +232,8 @@ fn summary(state: &State, reading: &Reading) -> Value {
     json!({"node": node, "pods": pods})
 }
 
-fn pod_stats(pod: &PodReading, time: &str, cpu: &impl Fn(&str, u64) -> Value, disk: Space) -> Value {
+fn pod_stats(pod: &PodReading, time: &str, cpu: &impl Fn(&str, u64) -> Value, node: &NodeReading) -> Value {
+    let (disk, layers) = (node.disk, node.layers.or(node.images).unwrap_or(node.disk));
     let m = &pod.view.pod.metadata;
     let mut out = json!({"podRef": {"name": m.name, "namespace": m.namespace, "uid": m.uid}});
     let sandbox = pod.view.runtime.sandboxes.first();
@@ -238,9 +245,13 @@ fn pod_stats(pod: &PodReading, time: &str, cpu: &impl Fn(&str, u64) -> Value, di
             "cpu": cpu(&usage.container_id, usage.cpu_nanos),
             "memory": {"time": time, "usageBytes": usage.memory_usage, "workingSetBytes": usage.memory_working_set, "rssBytes": usage.memory_rss,
                 "pageFaults": container.cgroup.page_faults, "majorPageFaults": container.cgroup.major_page_faults},
-            "rootfs": {"time": time, "usedBytes": usage.disk_used, "inodesUsed": usage.inodes_used},
-            "logs": {"time": time, "usedBytes": container.log_bytes, "availableBytes": disk.available, "capacityBytes": disk.size},
+            "swap": {"time": time, "swapUsageBytes": container.cgroup.swap},
+            "rootfs": share_of(layers, usage.disk_used, Some(usage.inodes_used), time),
+            "logs": share_of(disk, container.log_bytes, None, time),
         });
+        if container.limits.memory > 0 {
+            stats["memory"]["availableBytes"] = container.limits.memory.saturating_sub(usage.memory_working_set).into();
+        }
         stats["startTime"] = container.started.map(rfc3339).into();
         add_stalls(&mut stats, &container.stalls, time);
         stats
@@ -249,6 +260,10 @@ fn pod_stats(pod: &PodReading, time: &str, cpu: &impl Fn(&str, u64) -> Value, di
     if let Some(usage) = &pod.usage {
         out["cpu"] = cpu(meta(&m.uid), usage.cpu_nanos);
         out["memory"] = memory_stats(usage, time);
+        if pod.memory_limit > 0 {
+            out["memory"]["availableBytes"] = pod.memory_limit.saturating_sub(usage.working_set).into();
+        }
+        out["swap"] = json!({"time": time, "swapUsageBytes": usage.swap});
         out["process_stats"] = json!({"process_count": usage.processes});
         add_stalls(&mut out, &pod.stalls, time);
     }
@@ -261,7 +276,7 @@ fn pod_stats(pod: &PodReading, time: &str, cpu: &impl Fn(&str, u64) -> Value, di
     let is_empty_dir = |volume: &&Volume| crate::node::local_storage::empty_dirs(&pod.view.pod).any(|empty| empty.name == volume.name);
     let empty_dirs = pod.volumes.iter().filter(is_empty_dir).map(|volume| volume.used.bytes);
     let written: u64 = pod.containers.iter().map(|container| container.usage.disk_used + container.log_bytes).chain(empty_dirs).sum();
-    out["ephemeral-storage"] = json!({"time": time, "availableBytes": disk.available, "capacityBytes": disk.size, "usedBytes": written});
+    out["ephemeral-storage"] = share_of(disk, written, None, time);
     out
 }
 
@@ -276,10 +291,8 @@ fn add_stalls(stats: &mut Value, stalls: &Stalls, time: &str) {
 }
 
 fn volume_stats(volume: &Volume, namespace: &str, time: &str) -> Value {
-    let mut stats = space(volume.space, time);
+    let mut stats = share_of(volume.space, volume.used.bytes, Some(volume.used.inodes), time);
     stats["name"] = volume.name.as_str().into();
-    stats["usedBytes"] = volume.used.bytes.into();
-    stats["inodesUsed"] = volume.used.inodes.into();
     if let Some(claim) = &volume.claim {
         stats["pvcRef"] = json!({"name": claim, "namespace": namespace});
     }
@@ -311,8 +324,17 @@ fn network_stats(interfaces: &[Interface], time: &str) -> Value {
 }
 
 fn space(space: Space, time: &str) -> Value {
-    json!({"time": time, "availableBytes": space.available, "capacityBytes": space.size, "usedBytes": space.size.saturating_sub(space.available),
-        "inodes": space.inodes, "inodesFree": space.inodes_free, "inodesUsed": space.inodes.saturating_sub(space.inodes_free)})
+    share_of(space, space.size.saturating_sub(space.available), Some(space.inodes.saturating_sub(space.inodes_free)), time)
+}
+
+/// A filesystem's size, with what one part uses of it.
+fn share_of(space: Space, bytes: u64, inodes: Option<u64>, time: &str) -> Value {
+    let mut stats = json!({"time": time, "availableBytes": space.available, "capacityBytes": space.size, "usedBytes": bytes,
+        "inodes": space.inodes, "inodesFree": space.inodes_free});
+    if let Some(inodes) = inodes {
+        stats["inodesUsed"] = inodes.into();
+    }
+    stats
 }
 
 #[cfg(test)]

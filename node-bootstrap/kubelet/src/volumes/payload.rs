@@ -148,7 +148,7 @@ fn config_map(
     let Some(map) = inputs.references.config_maps.get(name) else { return absent("configmap", name, optional) };
     let text = map.data.iter().flatten().map(|(key, value)| (key.as_str(), value.as_bytes().to_vec()));
     let binary = map.binary_data.iter().flatten().map(|(key, value)| (key.as_str(), value.0.clone()));
-    select(payload, text.chain(binary).collect(), items, optional, mode, "configmap")
+    select(payload, text.chain(binary).collect(), items, optional, mode, "configmap references non-existent config key")
 }
 
 fn secret(
@@ -161,21 +161,21 @@ fn secret(
 ) -> Result<(), ConfigError> {
     let Some(secret) = inputs.references.secrets.get(name) else { return absent("secret", name, optional) };
     let data = secret.data.iter().flatten().map(|(key, value)| (key.as_str(), value.0.clone())).collect();
-    select(payload, data, items, optional, mode, "secret")
+    select(payload, data, items, optional, mode, "references non-existent secret key")
 }
 
 fn absent(kind: &str, name: &str, optional: Option<bool>) -> Result<(), ConfigError> {
     if optional == Some(true) { Ok(()) } else { Err(ConfigError(format!("{kind} \"{name}\" not found"))) }
 }
 
-/// All keys, or those that `items` names under the paths it gives.
+/// All keys, or those that `items` names under the paths it gives. `missing` is the kubelet's message for an absent key, which programs match.
 fn select(
     payload: &mut Payload,
     data: BTreeMap<&str, Vec<u8>>,
     items: &Option<Vec<KeyToPath>>,
     optional: Option<bool>,
     default: u32,
-    kind: &str,
+    missing: &str,
 ) -> Result<(), ConfigError> {
     let Some(items) = items.as_ref().filter(|items| !items.is_empty()) else {
         for (key, bytes) in data {
@@ -190,7 +190,7 @@ fn select(
                 payload.insert(checked(&item.path)?, File { bytes: bytes.clone(), mode, owner: None });
             }
             None if optional == Some(true) => {}
-            None => return Err(ConfigError(format!("{kind} references non-existent config key: {}", item.key))),
+            None => return Err(ConfigError(format!("{missing}: {}", item.key))),
         }
     }
     Ok(())

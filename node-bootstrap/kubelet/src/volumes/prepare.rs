@@ -5,6 +5,7 @@ use std::fs;
 use std::io;
 use std::os::unix::fs::{FileTypeExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
 use k8s_openapi::api::core::v1::{EmptyDirVolumeSource, HostPathVolumeSource, PersistentVolume, Volume};
 use wheelhouse_base::Timestamp;
@@ -54,6 +55,11 @@ pub struct Volumes<'a> {
 impl Volumes<'_> {
     /// Makes every volume in use and answers where each lies. Doing it again changes only files whose sources changed.
     pub async fn prepare(&self) -> Result<BTreeMap<String, PathBuf>, VolumeError> {
+        self.prepare_and_measure(|_, _, _| {}).await
+    }
+
+    /// `measured` gets each volume's plugin, the time that it took and whether it succeeded. CSI volumes are measured where they are published.
+    pub(crate) async fn prepare_and_measure(&self, measured: impl Fn(&str, Duration, bool)) -> Result<BTreeMap<String, PathBuf>, VolumeError> {
         let mounted = mounts::below(&self.folder).unwrap_or_default();
         let mut places = BTreeMap::new();
         let used = claims::used_names(self.inputs.pod);
@@ -64,9 +70,31 @@ impl Volumes<'_> {
             if (is_unpublished || is_unresolved) && claims::is_late(self.inputs.pod, &volume.name) {
                 continue;
             }
-            places.insert(volume.name.clone(), self.one(volume, &mounted).await?);
+            let started = Instant::now();
+            let place = self.one(volume, &mounted).await;
+            if let Some(plugin) = self.plugin(volume) {
+                measured(&plugin.replace('~', "/"), started.elapsed(), place.is_ok());
+            }
+            places.insert(volume.name.clone(), place?);
         }
         Ok(places)
+    }
+
+    /// The name of Kubernetes' plugin for a volume, as in a directory's name. `None` for CSI.
+    fn plugin(&self, volume: &Volume) -> Option<&'static str> {
+        let bound = self.claimed.get(&volume.name).and_then(|bound| bound.spec.as_ref());
+        let kinds = [
+            ("kubernetes.io~configmap", volume.config_map.is_some()),
+            ("kubernetes.io~secret", volume.secret.is_some()),
+            ("kubernetes.io~downward-api", volume.downward_api.is_some()),
+            ("kubernetes.io~projected", volume.projected.is_some()),
+            ("kubernetes.io~empty-dir", volume.empty_dir.is_some()),
+            ("kubernetes.io~image", volume.image.is_some()),
+            ("kubernetes.io~host-path", volume.host_path.is_some() || bound.is_some_and(|spec| spec.host_path.is_some())),
+            ("kubernetes.io~nfs", volume.nfs.is_some() || bound.is_some_and(|spec| spec.nfs.is_some())),
+            ("kubernetes.io~local-volume", bound.is_some_and(|spec| spec.local.is_some())),
+        ];
+        kinds.into_iter().find_map(|(plugin, is)| is.then_some(plugin))
     }
 
     /// Warnings about local volumes that keep the group of another pod.

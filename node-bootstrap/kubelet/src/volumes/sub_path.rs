@@ -10,7 +10,7 @@
 use std::fs::{self, File};
 use std::io;
 use std::os::fd::OwnedFd;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 use rustix::fs::{Mode, OFlags, ResolveFlags, fchmod, mkdirat, open, openat2};
 
@@ -29,6 +29,11 @@ impl SubPath {
     /// Makes the part if it is not there, as a directory, and puts it where the container is told to find it.
     pub async fn mount(&self) -> io::Result<()> {
         self.mount_with(open_below).await
+    }
+
+    /// Whether the part is the volume itself, as with `subPath: .`.
+    pub(crate) fn is_whole(&self) -> bool {
+        Path::new(&self.path).components().all(|part| part == Component::CurDir)
     }
 
     /// Like `mount`, but fails instead of creating a missing part.

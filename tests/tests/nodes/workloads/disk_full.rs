@@ -83,6 +83,7 @@ fn evicts_only(script: &str, resource: &str) {
     let evicted = cluster.wait("pod/hog", "is evicted", |pod| pod["status"]["reason"] == "Evicted");
     let message = evicted["status"]["message"].as_str().unwrap();
     assert!(message.starts_with(&format!("The node was low on resource: {resource}.")), "{message}");
+    assert!(cluster.run("get events --field-selector reason=EvictionThresholdMet").contains(&format!("Attempting to reclaim {resource}")));
     until("the space is free again", TIMEOUT, || {
         let space = wheelhouse_kubelet::node::machine::space(&node.at("state"));
         (space.available > space.size / 2 && space.inodes_free > space.inodes / 2).then_some(())
@@ -91,7 +92,7 @@ fn evicts_only(script: &str, resource: &str) {
 }
 
 /// State and logs share one small disk.
-fn node_with_a_bystander(cluster: &Cluster) -> Vm {
+pub fn node_with_a_bystander(cluster: &Cluster) -> Vm {
     let mut node = Vm::new(&cluster.lan, "vm-1");
     let [state, logs, logs_on_disk] = ["state", "logs", "state/logs"].map(|path| node.at(path).display().to_string());
     fs::create_dir(&state).unwrap();
