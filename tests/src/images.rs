@@ -15,7 +15,7 @@ pub const POD: &str = "wheelhouse.local/pod:1";
 const PROGRAMS: &[&str] =
     &["sh", "sleep", "cat", "echo", "id", "env", "ls", "touch", "test", "true", "false", "kill", "stat", "dd", "head", "tail", "seq", "tar", "wc"];
 
-fn busybox_files() -> Vec<File> {
+pub fn busybox_files() -> Vec<File> {
     let program = ["/bin/busybox", "/usr/bin/busybox"].iter().find_map(|path| std::fs::read(path).ok()).expect("tools/setup installs busybox-static");
     let links = PROGRAMS.iter().map(|name| File { path: format!("bin/{name}"), mode: 0o777, content: Content::Link("busybox".into()) });
     [File { path: "bin/busybox".into(), mode: 0o755, content: Content::Bytes(program) }].into_iter().chain(links).collect()

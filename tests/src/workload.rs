@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::images::{self, BUSYBOX};
-use crate::{Kubectl, Lan, Options, Service, Vm, can_run, holds, until};
+use crate::{Kubectl, Lan, Options, Service, Tenant, Vm, can_run, holds, until};
 
 pub const TIMEOUT: Duration = Duration::from_secs(90);
 
@@ -20,13 +20,18 @@ pub struct Cluster {
 impl Cluster {
     /// `None` without root.
     pub fn start() -> Option<Self> {
+        Self::start_with_tenant().map(|(cluster, _)| cluster)
+    }
+
+    /// Also returns the owner's command line. The cluster's name is `demo`.
+    pub fn start_with_tenant() -> Option<(Self, Tenant)> {
         let lan = can_run().then(Lan::new)?;
         let service = Service::start_with(Options { address: Some(lan.host()), ..Options::default() });
         let tenant = service.tenant("workloads");
         tenant.run(&["cluster", "create", "demo", "--wait=120s"]).ok();
         let join_command =
             tenant.run(&["node-token", "create", "demo", "-o", "json"]).json()["joinCommand"].as_str().expect("a join command").to_owned();
-        Some(Self { kubectl: tenant.kubectl("demo"), join_command, service, lan })
+        Some((Self { kubectl: tenant.kubectl("demo"), join_command, service, lan }, tenant))
     }
 
     pub fn add_node(&self, name: &str) -> Vm {

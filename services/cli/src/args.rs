@@ -126,6 +126,11 @@ pub enum Command {
         #[command(subcommand)]
         command: NodeToken,
     },
+    /// Put container images on a cluster's nodes, without a registry.
+    Image {
+        #[command(subcommand)]
+        command: crate::commands::image::Command,
+    },
     /// Manage your account's API keys.
     ApiKey {
         #[command(subcommand)]

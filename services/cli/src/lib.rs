@@ -108,6 +108,7 @@ async fn dispatch(args: Args) -> Result<(), CliError> {
         Command::Cluster { command } => commands::cluster::run(&connection, output, command).await,
         Command::NodeGroup { command } => commands::node_group::run(&connection, output, *command).await,
         Command::NodeToken { command } => commands::node_token::run(&connection, output, command).await,
+        Command::Image { command } => commands::image::run(&connection, output, command).await,
         Command::ApiKey { command } => commands::api_key::run(&connection, output, command).await,
         Command::Provider { command } => commands::provider::run(&connection, output, command).await,
         Command::Destination { command } => commands::destination::run(&connection, output, command).await,

@@ -18,6 +18,7 @@ pub mod envtest;
 pub mod etcd;
 pub mod events;
 pub mod host;
+pub mod image;
 pub mod import;
 mod job_issuers;
 pub mod key;

@@ -6,6 +6,7 @@ mod certificate_volumes;
 mod crashes;
 mod disk_full;
 mod load_balancer;
+mod loaded_images;
 mod monitoring;
 mod pods;
 mod private_images;
