@@ -43,6 +43,7 @@ use crate::nodes::reach::{self, is_fine, no_body, strip_credentials, strip_hop_b
 use crate::request::Answer;
 use crate::request::path::RequestInfo;
 use crate::respond::Reply;
+use crate::security::AuditTrail;
 use crate::security::derived::Derived;
 use crate::server::{ApiServer, Streaming};
 
@@ -198,6 +199,7 @@ pub async fn proxy(
     parts: &request::Parts,
     body: &Bytes,
     streaming: Option<&Streaming>,
+    trail: &AuditTrail,
 ) -> Answer<Reply> {
     backend.admit(server, user).await?;
     let switching = upgrade::is_asked(&parts.headers);
@@ -210,6 +212,7 @@ pub async fn proxy(
         headers.insert(http::header::UPGRADE, asked);
     }
     identify(&mut headers, user);
+    reach::add_origin(&mut headers, trail, parts.uri.path());
     let streamed = streaming.filter(|_| !switching).and_then(|streaming| streaming.body.lock().take());
     let body =
         streamed.unwrap_or_else(|| if body.is_empty() { no_body() } else { Full::new(body.clone()).map_err(|never| match never {}).boxed_unsync() });

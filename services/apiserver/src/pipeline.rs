@@ -420,7 +420,7 @@ impl ApiServer {
             if let Some(reply) = Box::pin(aggregation::openapi::missing(self, &backend, &info.path, &parts.headers)).await {
                 return Ok(reply);
             }
-            return Box::pin(aggregation::proxy(self, &backend, user, parts, body, streaming)).await;
+            return Box::pin(aggregation::proxy(self, &backend, user, parts, body, streaming, incoming.trail)).await;
         }
         if !info.is_resource {
             if accept::is_tunnel(&info.path) {

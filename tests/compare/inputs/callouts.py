@@ -2,6 +2,7 @@
 
 import base64
 import json
+import re
 from collections.abc import Iterator
 from urllib.parse import parse_qs, unquote
 
@@ -15,6 +16,8 @@ from .requests import REFUSED, WIDGET, WIDGETS, Outcomes, outcome
 from .responder import UID, response
 
 GROUP = "peer.example.test"
+# IDs, and digests of certificates.
+_VARYING = re.compile(r"[0-9a-f]{8}-[0-9a-f-]{27}|[0-9a-f]{64}")
 _PATCH = base64.b64encode(b'[{"op":"add","path":"/spec/size","value":20}] ').decode()
 
 
@@ -77,6 +80,7 @@ def admission(client: Client, peer: Peer) -> Outcomes:
         ):
             name = f"{phase}-{version}"
             _register(client, peer, phase, [_webhook(name, peer.client_config(), version)])
+            yield from _headers(f"{name} webhook", peer)
             spelled = ((f"{field[-1]} = {value!r}", response(spellings.with_value(document, field, value))) for value in values)
             for case, reply in (*_replies(document), *spelled):
                 peer.answer(reply)
@@ -130,6 +134,7 @@ def conversion(client: Client, peer: Peer) -> Outcomes:
             # Wheelhouse converts each revision of an object only once.
             client.require(Request("PATCH", f"/apis/{group}/v1/gadgets/a", {"case": case}, MERGE_PATCH))
             yield f"conversion-{version} webhook: {case}", outcome(client.get(f"/apis/{group}/v2/gadgets/a"))
+        yield from _headers(f"conversion-{version} webhook", peer)
 
 
 def aggregation(client: Client, peer: Peer) -> Outcomes:
@@ -138,6 +143,10 @@ def aggregation(client: Client, peer: Peer) -> Outcomes:
     peer.answer(_reply({}))
     client.require(Request("POST", "/apis/apiregistration.k8s.io/v1/apiservices", {"metadata": {"name": f"v1.{GROUP}"}, "spec": spec}))
     _wait_until_served(client, things)
+    yield from _headers("aggregated request", peer, things)
+    wait_for(f"{client.name} to check the aggregated server", lambda: any(called == f"/apis/{GROUP}/v1" for _, called, _ in peer.calls()))
+    checks = [headers for _, called, headers in peer.calls() if called == f"/apis/{GROUP}/v1"]
+    yield "user of the aggregated server's check", [[value for name, value in checks[0] if name.lower() == key] for key in ("x-remote-user", "x-remote-group")]
     for case, reply in spellings.http_responses(b'{"a": 1}'):
         peer.answer(reply)
         answer = client.send_bytes(f"GET {things} HTTP/1.1\r\nHost: a\r\n\r\n".encode())
@@ -147,6 +156,16 @@ def aggregation(client: Client, peer: Peer) -> Outcomes:
         client.get(things + rest)
         path, _, query = peer.target().partition("?")
         yield f"aggregated path: {rest}", [unquote(path), parse_qs(query, keep_blank_values=True)]
+
+
+def _headers(what: str, peer: Peer, target: str = "") -> Outcomes:
+    """The headers of the last call whose target starts with `target`."""
+    headers: dict[str, list[str]] = {}
+    for name, value in [sent for _, called, sent in peer.calls() if called.startswith(target)][-1]:
+        headers.setdefault(name.lower(), []).append(_VARYING.sub("*", value))
+    # Each of these is an input of its own, so that a rule for it does not cover the others.
+    yield from ((f"{name} of {what}", headers.pop(name, None)) for name in ("accept-encoding", "host", "x-forwarded-host"))
+    yield f"headers of {what}", {name: values for name, values in headers.items() if name != "content-length"}
 
 
 def _wait_until_served(client: Client, path: str) -> None:

@@ -105,12 +105,16 @@ def _openssl(arguments: str, standard_input: str = "") -> None:
     subprocess.run(["openssl", *arguments.split()], env=environment, input=standard_input, text=True, capture_output=True, check=True)
 
 
+def leaves(issuer: Issuer) -> Iterator[tuple[str, Identity]]:
+    return ((f"leaf with {trait}", issuer.identity([CA, CA, f"{NAME} {trait}"])) for trait in _TRAITS)
+
+
 def generate(issuer: Issuer) -> Iterator[tuple[str, Identity]]:
     for trait in _TRAITS + _ISSUER_TRAITS:
         yield f"root with {trait}", issuer.identity([f"{CA} {trait}", CA, NAME])
         yield f"intermediate with {trait}", issuer.identity([CA, f"{CA} {trait}", NAME])
+    yield from leaves(issuer)
     for trait in _TRAITS:
-        yield f"leaf with {trait}", issuer.identity([CA, CA, f"{NAME} {trait}"])
         yield f"trusted leaf with {trait}", issuer.identity([CA, CA, f"{NAME} {trait}"], trusted=2)
     for signature in ("-sha1", "-sha512", *(f"-sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:{salt}" for salt in (20, 32))):
         yield f"RSA signature with {signature}", issuer.identity([f"{CA} key=RSA-2048", f"{NAME} {signature}"])

@@ -34,10 +34,15 @@ class Peer:
         draft.write_text(json.dumps({"identity": str((identity or self.identity).file), "responses": responses}))
         draft.replace(self.script)
         self.script.with_suffix(".target").write_text("")
+        self.script.with_suffix(".headers").write_text("")
 
     def target(self) -> str:
         """Returns the path and query of the last request since `answer`."""
         return self.script.with_suffix(".target").read_text()
+
+    def calls(self) -> list[tuple[str, str, list[tuple[str, str]]]]:
+        """Returns the method, target and headers of each request since `answer`."""
+        return [tuple(json.loads(line)) for line in self.script.with_suffix(".headers").read_text().splitlines()]
 
     def client_config(self, identity: Identity | None = None) -> dict[str, Json]:
         return {"caBundle": base64.b64encode((identity or self.identity).bundle.encode()).decode(), "service": SERVICE}

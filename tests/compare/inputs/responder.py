@@ -42,7 +42,10 @@ class _Handler(socketserver.BaseRequestHandler):
         # A client that refuses the certificate or the response closes the connection.
         with suppress(OSError, ValueError), tls.wrap_socket(self.request, server_side=True) as stream, stream.makefile("rb") as reader:
             method, target, _ = reader.readline().decode("latin-1").split(" ")
-            body = reader.read(int(http.client.parse_headers(reader).get("Content-Length", 0)))
+            headers = http.client.parse_headers(reader)
+            body = reader.read(int(headers.get("Content-Length", 0)))
+            with file.with_suffix(".headers").open("a") as log:
+                log.write(json.dumps([method, target, headers.items()]) + "\n")
             if discovery := re.fullmatch(r"/apis/([^/]+/\w+)(\?.*)?", target):
                 stream.sendall(response(json.dumps(_DISCOVERY | {"groupVersion": discovery[1]}).encode()))
             elif method == "GET" and not target.startswith("/apis/"):

@@ -251,10 +251,7 @@ fn forwarded(call: &Call<'_>, method: &Method, rest: &str, switching: bool) -> A
         headers.insert(http::header::CONNECTION, HeaderValue::from_static("Upgrade"));
         headers.insert(http::header::UPGRADE, asked);
     }
-    headers.insert(HeaderName::from_static("x-forwarded-proto"), HeaderValue::from_static("https"));
-    if let Ok(uri) = HeaderValue::try_from(call.uri.path()) {
-        headers.insert(HeaderName::from_static("x-forwarded-uri"), uri);
-    }
+    reach::add_origin(&mut headers, call.trail, call.uri.path());
     if let Some(Ok(host)) = host(call.headers, call.uri).map(HeaderValue::try_from) {
         headers.insert(HeaderName::from_static("x-forwarded-host"), host);
     }

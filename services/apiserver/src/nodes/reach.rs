@@ -22,6 +22,7 @@ use super::{Kubelet, NodeAccess, Nodes, Stream};
 use crate::body::Body;
 pub use crate::body::ProxyBody;
 use crate::respond::Reply;
+use crate::security::AuditTrail;
 
 /// A handshake with a kubelet or a pod, through a tunnel that stands.
 const HANDSHAKE: Duration = Duration::from_secs(10);
@@ -163,6 +164,17 @@ pub fn strip_credentials(headers: &mut HeaderMap) {
             && !kept.is_empty()
         {
             headers.insert(header::SEC_WEBSOCKET_PROTOCOL, value);
+        }
+    }
+}
+
+/// Tells a server behind this one where a request came from, and its ID, so that both audit logs can be joined.
+pub(crate) fn add_origin(headers: &mut HeaderMap, trail: &AuditTrail, path: &str) {
+    let earlier = headers.get_all("x-forwarded-for").iter().filter_map(|value| value.to_str().ok()).map(str::to_owned);
+    let addresses = earlier.chain(trail.peer().map(|peer| peer.ip().to_canonical().to_string())).collect::<Vec<_>>().join(", ");
+    for (name, value) in [("audit-id", trail.id()), ("x-forwarded-for", &addresses), ("x-forwarded-proto", "https"), ("x-forwarded-uri", path)] {
+        if let Some(value) = http::HeaderValue::try_from(value).ok().filter(|value| !value.is_empty()) {
+            headers.insert(name, value);
         }
     }
 }
