@@ -294,8 +294,8 @@ fn authentication_data(config: &Config) -> Value {
     let mut data = json!({"client-ca-file": config.client_ca_pem});
     if !config.front_proxy_ca_pem.is_empty() {
         data["requestheader-client-ca-file"] = config.front_proxy_ca_pem.as_str().into();
+        data["requestheader-allowed-names"] = json!(config.front_proxy_names).to_string().into();
         for (key, list) in [
-            ("requestheader-allowed-names", r#"["front-proxy-client"]"#),
             ("requestheader-username-headers", r#"["X-Remote-User"]"#),
             ("requestheader-uid-headers", r#"["X-Remote-Uid"]"#),
             ("requestheader-group-headers", r#"["X-Remote-Group"]"#),

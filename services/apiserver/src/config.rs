@@ -20,6 +20,8 @@ pub struct Config {
     pub client_ca_pem: String,
     /// The authority of the client certificate that this server shows to extension API servers, in PEM; empty if it calls none.
     pub front_proxy_ca_pem: String,
+    /// The common names that extension API servers are to accept in that certificate. Empty allows any.
+    pub front_proxy_names: Vec<String>,
     /// What nodes are told of the cluster's network; none where no nodes join, as in tests of the API alone.
     pub node_network: Option<NodeNetwork>,
     /// Where clients outside the cluster reach the API, for `cluster-info`; none where nobody is told.
@@ -87,6 +89,7 @@ impl Default for Config {
             api_port: API_PORT,
             client_ca_pem: String::new(),
             front_proxy_ca_pem: String::new(),
+            front_proxy_names: vec!["front-proxy-client".to_owned()],
             node_network: None,
             public_address: None,
             limits: Limits::default(),

@@ -150,6 +150,59 @@ fn a_suite_chooses_plugins_static_tokens_an_authorizer_and_an_audit_log() {
     assert!(log.contains("/absent/configmaps") && !log.contains("tokenreviews"), "{log}");
 }
 
+#[test]
+fn the_flags_of_public_suites_have_their_effect() {
+    let suite = Suite::new();
+    let flags = "--runtime-config=api/all=true,resource.k8s.io/v1alpha3=true,certificates.k8s.io/v1beta1/clustertrustbundles=true
+        --runtime-config=resource.k8s.io/v1=false,batch/v1/cronjobs=false,scheduling.k8s.io/v1=false
+        --feature-gates=APIServerIdentity=false,UnknownVersionInteroperabilityProxy=false --disable-admission-plugins=AlwaysPullImages
+        --max-requests-inflight=1000 --max-mutating-requests-inflight=500 --delete-collection-workers=10 --enable-bootstrap-token-auth=true
+        --requestheader-client-ca-file=ca.crt --requestheader-allowed-names=a,b --requestheader-username-headers=X-Remote-User
+        --requestheader-group-headers=X-Remote-Group --requestheader-extra-headers-prefix=X-Remote-Extra-
+        --proxy-client-cert-file=apiserver.crt --proxy-client-key-file=apiserver.key --event-ttl=1m";
+    let (_server, admin) = suite.start("", flags);
+    let status = |path: &str| admin.get(format!("/apis/{path}")).status;
+    assert_eq!(["resource.k8s.io/v1", "resource.k8s.io/v1alpha3", "batch/v1/cronjobs", "batch/v1/jobs"].map(status), [404, 404, 404, 200]);
+    assert!(!admin.get("/apis").body.contains("resource.k8s.io"));
+    assert_eq!(post(&admin, PODS, pod()).status, 201);
+    let published = admin.get("/api/v1/namespaces/kube-system/configmaps/extension-apiserver-authentication").json()["data"].take();
+    assert_eq!(published["requestheader-allowed-names"], r#"["a","b"]"#);
+    assert_eq!(published["requestheader-client-ca-file"], std::fs::read_to_string(&admin.ca).unwrap());
+    assert!(run(suite.asset("--version 1.35", "kube-apiserver").arg("--version")).ok().starts_with("Kubernetes v1.35."));
+}
+
+#[test]
+fn with_the_plugin_an_owner_reference_needs_the_rights_of_the_garbage_collector() {
+    let suite = Suite::new();
+    suite.write("tokens", "secret,operator,7\n");
+    let (_server, admin) = suite.start("", "--token-auth-file=tokens --enable-admission-plugins=OwnerReferencesPermissionEnforcement");
+    let grant = |name: &str, group: &str, resource: &str, verbs: &[&str]| {
+        let (path, rule) =
+            ("/apis/rbac.authorization.k8s.io/v1/namespaces/default", json!({"apiGroups": [group], "resources": [resource], "verbs": verbs}));
+        assert_eq!(post(&admin, &format!("{path}/roles"), json!({"metadata": {"name": name}, "rules": [rule]})).status, 201);
+        let binding =
+            json!({"metadata": {"name": name}, "roleRef": {"kind": "Role", "name": name}, "subjects": [{"kind": "User", "name": "operator"}]});
+        assert_eq!(post(&admin, &format!("{path}/rolebindings"), binding).status, 201);
+    };
+    let owned = |name: &str, kind: &str, blocks: bool| {
+        let owner = json!({"apiVersion": "apps/v1", "kind": kind, "name": "web", "uid": "1", "blockOwnerDeletion": blocks});
+        json!({"metadata": {"name": name, "ownerReferences": [owner]}})
+    };
+    let (operator, maps) = (admin.with_bearer("secret"), "/api/v1/namespaces/default/configmaps");
+    let put = |object: Value| operator.send(&Request::new("PUT", format!("{maps}/a"), object.to_string()));
+    let assert_refused = |answer: Answer, cause: &str| assert!(answer.status == 403 && answer.body.contains(cause), "{}", answer.body);
+    grant("write", "", "configmaps", &["create", "update"]);
+    assert_eq!(post(&operator, maps, owned("a", "Deployment", false)).status, 201);
+    assert_eq!(put(owned("a", "Deployment", false)).status, 200);
+    assert_refused(put(named("a")), "cannot set an ownerRef on a resource you can't delete");
+    assert_refused(post(&operator, maps, owned("b", "Deployment", true)), "a resource you can't set finalizers on");
+    assert_refused(post(&operator, maps, owned("b", "Unknown", true)), "cannot find RESTMapping for APIVersion apps/v1 Kind Unknown");
+    assert_eq!(post(&admin, maps, owned("c", "Unknown", true)).status, 201);
+    grant("delete", "", "configmaps", &["delete"]);
+    grant("block", "apps", "deployments/finalizers", &["update"]);
+    assert_eq!(put(owned("a", "Deployment", true)).status, 200);
+}
+
 #[tokio::test]
 async fn an_object_planted_in_the_store_is_served_without_validation() {
     let suite = Suite::new();
@@ -232,8 +285,12 @@ fn a_setting_that_cannot_be_applied_is_named_in_one_line() {
     for (flag, named) in [
         ("--encryption-provider-config=a", "--encryption-provider-config"),
         ("--feature-gates=CBORServingAndStorage=true", "CBORServingAndStorage"),
-        ("--runtime-config=batch/v1=false", "batch/v1"),
-        ("--runtime-config=resource.k8s.io/v1alpha3=true", "v1alpha3"),
+        ("--feature-gates=ClusterTrustBundle=true", "a default with --version v1.37"),
+        ("--runtime-config=rbac.authorization.k8s.io/v1=false", "rbac.authorization.k8s.io/v1"),
+        ("--runtime-config=example.com/v1=true", "example.com/v1"),
+        ("--runtime-config=api/all=false", "api/all"),
+        ("--requestheader-username-headers=X-Other", "--requestheader-username-headers"),
+        ("--enable-garbage-collector=false", "--enable-garbage-collector"),
         ("--audit-log-format=legacy", "--audit-log-format"),
         ("--enable-admission-plugins=AlwaysPullImages", "AlwaysPullImages"),
         ("--disable-admission-plugins=ResourceQuota", "ResourceQuota"),

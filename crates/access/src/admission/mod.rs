@@ -15,6 +15,7 @@ mod limit_ranger;
 mod namespace_lifecycle;
 pub mod node_groups;
 pub mod node_restriction;
+pub mod owner_references;
 mod plugin;
 mod pod;
 mod pod_certificates;

@@ -313,6 +313,9 @@ impl Security {
         if let Some(object) = object {
             wheelhouse_access::claim_status::check(request, object, &|asked| self.authorize(asked))?;
             admission::certificates::check(request, object, &|asked| self.authorize(asked))?;
+            if self.switches.checks_owner_references {
+                admission::owner_references::validate(request, object)?;
+            }
         }
         let validate = |lookups: &SnapshotLookups, notes: &mut Notes| {
             if self.node_restriction {

@@ -19,6 +19,8 @@ pub struct TestSwitches {
     pub hides_node_metrics: bool,
     /// Serves `DELETE /metrics`. In a hosted cluster, the operator's alerts read the same counters.
     pub resets_metrics: bool,
+    /// Runs the admission plugin OwnerReferencesPermissionEnforcement.
+    pub checks_owner_references: bool,
 }
 
 impl TestSwitches {

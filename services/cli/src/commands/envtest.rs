@@ -13,6 +13,7 @@ mod audit;
 mod command;
 mod controllers;
 mod etcd;
+mod features;
 mod flags;
 mod keys;
 mod server;
@@ -68,6 +69,10 @@ pub async fn run(options: Envtest) -> Result<(), CliError> {
             Program::Etcd => etcd::serve(&options.command).await,
             Program::KubeApiserver => {
                 let flags = flags::Flags::read(&options.command)?;
+                if flags.version {
+                    println!("Kubernetes {}", options.version.server_version());
+                    return Ok(());
+                }
                 server::Server::start(&options, &flags, &keys::Keys::read(&flags.keys)?).await?.serve().await
             }
         }

@@ -23,6 +23,23 @@ const ALWAYS_ON: [&str; 8] = [
     "ResourceQuota",
 ];
 
+/// The plugins that kube-apiserver runs only if asked to, and that the test server lacks.
+const ALWAYS_OFF: [&str; 12] = [
+    "AlwaysAdmit",
+    "AlwaysDeny",
+    "AlwaysPullImages",
+    "DenyServiceExternalIPs",
+    "EventRateLimit",
+    "ExtendedResourceToleration",
+    "ImagePolicyWebhook",
+    "LimitPodHardAntiAffinityTopology",
+    "NamespaceAutoProvision",
+    "NamespaceExists",
+    "PodNodeSelector",
+    "PodTolerationRestriction",
+];
+const OWNER_REFERENCES: &str = "OwnerReferencesPermissionEnforcement";
+
 #[derive(Debug, clap::Args)]
 pub struct Plugins {
     /// Admission plugins to turn on, separated by commas.
@@ -38,6 +55,7 @@ pub struct Plugins {
 pub struct Admission {
     disabled: Vec<Plugin>,
     node_restriction: bool,
+    owner_references: bool,
 }
 
 impl Plugins {
@@ -61,8 +79,10 @@ impl Plugins {
                 admission.disabled.extend((!is_on).then_some(*plugin));
             } else if name == "NodeRestriction" {
                 admission.node_restriction = is_on;
-            } else if !(is_on && ALWAYS_ON.contains(&name)) {
-                let known: Vec<&str> = Plugin::NAMED.iter().map(|(_, name)| *name).collect();
+            } else if name == OWNER_REFERENCES {
+                admission.owner_references = is_on;
+            } else if !(if is_on { ALWAYS_ON.contains(&name) } else { ALWAYS_OFF.contains(&name) }) {
+                let known: Vec<&str> = Plugin::NAMED.iter().map(|(_, name)| *name).chain([OWNER_REFERENCES]).collect();
                 return Err(CliError::Usage(format!("cannot switch the admission plugin {name}; choose from NodeRestriction, {}", known.join(", "))));
             }
         }
@@ -108,6 +128,7 @@ impl AccessFlags {
         let mut switches = TestSwitches::default();
         switches.hides_node_metrics = true;
         switches.resets_metrics = true;
+        switches.checks_owner_references = admission.owner_references;
         switches.disabled_plugins = admission.disabled;
         switches.fixed_decision = match self.authorization_mode.as_slice() {
             modes if modes.contains(&Mode::AlwaysAllow) => Some(Decision::Allow { reason: String::new() }),

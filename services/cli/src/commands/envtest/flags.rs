@@ -5,23 +5,24 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use clap::{Arg, CommandFactory, FromArgMatches};
-use wheelhouse_apiserver::{Catalogue, Config, ServiceNetwork};
+use wheelhouse_apiserver::{Config, ServiceNetwork};
 use wheelhouse_base::cidr;
 use wheelhouse_meta::duration::GoDuration;
-use wheelhouse_schema::{Gate, Minor};
 
 use super::access::AccessFlags;
 use super::audit::AuditFlags;
+use super::features::FeatureFlags;
 use super::keys::KeyFlags;
 use crate::error::CliError;
 
 /// These tune parts that the test server does not have.
-const IGNORED: [&str; 12] = [
+const IGNORED: [&str; 13] = [
     "advertise-address",
     "audit-log-maxage",
     "audit-log-maxbackup",
     "audit-log-maxsize",
     "audit-log-mode",
+    "delete-collection-workers",
     "endpoint-reconciler-type",
     "etcd-prefix",
     "etcd-servers",
@@ -32,7 +33,25 @@ const IGNORED: [&str; 12] = [
 ];
 
 /// These are accepted only with the value that the test server always has.
-const ONLY_DEFAULTS: [(&str, &str); 3] = [("allow-privileged", "true"), ("audit-log-format", "json"), ("audit-log-version", "audit.k8s.io/v1")];
+const ONLY_DEFAULTS: [(&str, &str); 9] = [
+    ("allow-privileged", "true"),
+    ("audit-log-format", "json"),
+    ("audit-log-version", "audit.k8s.io/v1"),
+    ("enable-bootstrap-token-auth", "true"),
+    ("enable-garbage-collector", "true"),
+    ("requestheader-extra-headers-prefix", "X-Remote-Extra-"),
+    ("requestheader-group-headers", "X-Remote-Group"),
+    ("requestheader-uid-headers", "X-Remote-Uid"),
+    ("requestheader-username-headers", "X-Remote-User"),
+];
+
+/// A test that depends on one of these fails by itself, and the warning then says why.
+const WARNED: [(&str, &str); 4] = [
+    ("event-ttl", "the test server's events do not expire"),
+    ("kubelet-preferred-address-types", "the test server reaches no kubelet"),
+    ("proxy-client-cert-file", "the test server reaches no aggregated API"),
+    ("proxy-client-key-file", "the test server reaches no aggregated API"),
+];
 
 /// The API server of `wheelhouse envtest`.
 #[derive(Debug, clap::Parser)]
@@ -56,12 +75,20 @@ pub struct Flags {
     /// Time limit of a request.
     #[arg(long, default_value = "1m", value_parser = parse_timeout)]
     request_timeout: Duration,
-    /// NAME=BOOL pairs, which must agree with the version's defaults.
+    /// Requests that may run at once, together with --max-mutating-requests-inflight.
+    #[arg(long, default_value_t = 400)]
+    max_requests_inflight: usize,
+    /// See --max-requests-inflight.
+    #[arg(long, default_value_t = 200)]
+    max_mutating_requests_inflight: usize,
+    /// Common names of the front proxy, which are published for extension API servers.
     #[arg(long, value_delimiter = ',')]
-    feature_gates: Vec<String>,
-    /// GROUP/VERSION=BOOL pairs, which must agree with the version's defaults. Turning on a beta API that is not served only prints a warning.
-    #[arg(long, value_delimiter = ',')]
-    runtime_config: Vec<String>,
+    requestheader_allowed_names: Vec<String>,
+    /// Print the version of Kubernetes.
+    #[arg(long)]
+    pub version: bool,
+    #[command(flatten)]
+    pub features: FeatureFlags,
     #[command(flatten)]
     pub keys: KeyFlags,
     #[command(flatten)]
@@ -74,8 +101,14 @@ impl Flags {
     /// Exits after `--help`, which envtest searches for flags.
     pub fn read(arguments: &[OsString]) -> Result<Self, CliError> {
         let flag = |name: &'static str| Arg::new(name).long(name).num_args(0..=1).help("Has no effect");
-        let command = Self::command().args(IGNORED.map(flag)).args(ONLY_DEFAULTS.map(|(name, value)| flag(name).value_parser([value])));
-        command.try_get_matches_from(arguments).and_then(|matches| Self::from_arg_matches(&matches)).map_err(|error| {
+        let command = Self::command().args(IGNORED.map(flag)).args(WARNED.map(|(name, _)| flag(name)));
+        let command = command.args(ONLY_DEFAULTS.map(|(name, value)| flag(name).value_parser([value])));
+        let parsed = command.try_get_matches_from(arguments).inspect(|matches| {
+            for (name, reason) in WARNED.into_iter().filter(|(name, _)| matches.contains_id(name)) {
+                eprintln!("warning: ignoring --{name}: {reason}");
+            }
+        });
+        parsed.and_then(|matches| Self::from_arg_matches(&matches)).map_err(|error| {
             if !error.use_stderr() {
                 error.exit();
             }
@@ -85,48 +118,18 @@ impl Flags {
         })
     }
 
-    pub fn config(&self) -> Config {
+    pub fn config(&self) -> Result<Config, CliError> {
         let (base, prefix) = self.service_cluster_ip_range;
         let (first_node_port, last_node_port) = self.service_node_port_range;
         let mut config = Config { services: ServiceNetwork { base, prefix, first_node_port, last_node_port }, ..Config::default() };
         config.limits.request_timeout = self.request_timeout;
-        config
-    }
-
-    /// Fails if a gate or an API is to differ from the default of the catalogue's minor.
-    pub fn check_features(&self, catalogue: &Catalogue) -> Result<(), CliError> {
-        let minor = catalogue.minor();
-        check_defaults("--feature-gates", &self.feature_gates, minor, |name| Gate::from_name(name).map(|gate| minor.has(gate)))?;
-        // Suites turn these on for other tests of their project. One that does call such an API gets a 404, so it cannot pass by mistake.
-        let is_unserved_beta = |pair: &String| {
-            let api = pair.strip_suffix("=true").unwrap_or(pair).split_once('/');
-            api.is_some_and(|(group, version)| {
-                version.contains("beta") && !version.contains(['=', '/']) && group != "api" && !catalogue.serves(group, version)
-            })
-        };
-        let (unserved, others): (Vec<_>, Vec<_>) = self.runtime_config.iter().cloned().partition(is_unserved_beta);
-        for pair in unserved {
-            eprintln!("warning: ignoring --runtime-config={pair}: wheelhouse envtest does not serve this beta API");
+        config.limits.in_flight = self.max_requests_inflight.saturating_add(self.max_mutating_requests_inflight);
+        if config.limits.in_flight == 0 {
+            return Err(CliError::Usage("--max-requests-inflight and --max-mutating-requests-inflight cannot both be 0".to_owned()));
         }
-        check_defaults("--runtime-config", &others, minor, |name| match *name.split('/').collect::<Vec<_>>() {
-            ["v1"] | ["api", "v1" | "ga"] => Some(true),
-            ["api", "alpha" | "beta"] => Some(false),
-            ["api", ..] => None,
-            [group, version] => Some(catalogue.serves(group, version)),
-            [group, version, plural] => Some(catalogue.find(group, version, plural).is_some()),
-            _ => None,
-        })
+        config.front_proxy_names = self.requestheader_allowed_names.iter().filter(|name| !name.is_empty()).cloned().collect();
+        Ok(config)
     }
-}
-
-fn check_defaults(flag: &str, pairs: &[String], minor: Minor, default: impl Fn(&str) -> Option<bool>) -> Result<(), CliError> {
-    for pair in pairs.iter().filter(|pair| !pair.is_empty()) {
-        let (name, value) = pair.split_once('=').unwrap_or((pair, "true"));
-        if default(name.trim()).is_none_or(|default| !value.trim().eq_ignore_ascii_case(&default.to_string())) {
-            return Err(CliError::Usage(format!("cannot apply {flag}={pair}: wheelhouse envtest has only the defaults of {minor}")));
-        }
-    }
-    Ok(())
 }
 
 fn parse_range(text: &str) -> Result<(Ipv4Addr, u8), &'static str> {

@@ -35,6 +35,9 @@ pub struct KeyFlags {
     /// Authorities of client certificates.
     #[arg(long)]
     client_ca_file: Option<PathBuf>,
+    /// Authorities of the front proxy. They are published for extension API servers; this server does not trust its headers.
+    #[arg(long)]
+    requestheader_client_ca_file: Option<PathBuf>,
     /// Issuer of service-account tokens.
     #[arg(long, default_value = "https://kubernetes.default.svc")]
     service_account_issuer: String,
@@ -57,6 +60,8 @@ pub struct Keys {
     pub server_ca: String,
     /// In PEM, with `authority`.
     pub client_cas: String,
+    /// In PEM, or empty.
+    pub front_proxy_cas: String,
     pub issuer: Issuer,
 }
 
@@ -72,15 +77,13 @@ impl Keys {
                 issue(&authority, Subject::new("kube-apiserver", &[]), names, Usage::Server)?
             }
         };
-        let mut client_cas = match &flags.client_ca_file {
-            Some(path) => read_blocks(path, "certificate", |block| CertificateInfo::parse(&block.der).ok().map(|_| block.der.clone()))?,
-            None => Vec::new(),
-        };
+        let mut client_cas = certificates(flags.client_ca_file.as_deref())?;
         client_cas.push(authority.certificate_der().to_vec());
         Ok(Self {
             serving: CertificateSlot::from_pem(&certificate, &key).map_err(failed("load the serving certificate"))?,
             server_ca: if files.is_some() { certificate } else { authority.certificate_pem() },
             client_cas: certificates_to_pem(client_cas.iter().map(Vec::as_slice)),
+            front_proxy_cas: certificates_to_pem(certificates(flags.requestheader_client_ca_file.as_deref())?.iter().map(Vec::as_slice)),
             issuer: issuer(flags)?,
             authority,
         })
@@ -121,6 +124,11 @@ fn issuer(flags: &KeyFlags) -> Result<Issuer, CliError> {
     let url = flags.service_account_issuer.clone();
     let audiences = if flags.api_audiences.is_empty() { vec![url.clone()] } else { flags.api_audiences.clone() };
     Ok(Issuer { url, audiences, signing, retired })
+}
+
+/// In DER. Empty without a file.
+fn certificates(path: Option<&Path>) -> Result<Vec<Vec<u8>>, CliError> {
+    path.map_or(Ok(Vec::new()), |path| read_blocks(path, "certificate", |block| CertificateInfo::parse(&block.der).ok().map(|_| block.der.clone())))
 }
 
 /// Returns at least one item.

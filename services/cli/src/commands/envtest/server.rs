@@ -44,16 +44,16 @@ impl Server {
         let address = listener.local_addr().map_err(failed("read the server's address"))?;
         let tls = api_server_config(keys.serving.clone(), &[b"h2", b"http/1.1"]).map_err(failed("set up TLS"))?;
         let selection = controllers::select(&options.controllers)?;
-        let registry = Registry::of(Profile::Tenant, options.version);
+        let registry = flags.features.apply(Registry::of(Profile::Tenant, options.version), options.controllers != "none")?;
         let catalogue = Catalogue::new(registry.clone());
-        flags.check_features(&catalogue)?;
 
         let store: Arc<dyn Store> = Arc::new(MemoryStore::default());
         let mut credentials = Credentials::new(certificates_from_pem(&keys.client_cas), keys.issuer.clone());
         credentials.client_cas.retain(|der| wheelhouse_access::authn::x509::is_client_ca(der));
         credentials.anonymous = flags.access.accepts_anonymous();
         let security = flags.access.apply(&options.plugins, Security::new(Arc::clone(&store), Arc::new(SystemClock), credentials))?;
-        let config = Config { client_ca_pem: keys.client_cas.clone(), api_port: address.port(), ..flags.config() };
+        let (client_ca_pem, front_proxy_ca_pem) = (keys.client_cas.clone(), keys.front_proxy_cas.clone());
+        let config = Config { client_ca_pem, front_proxy_ca_pem, api_port: address.port(), ..flags.config()? };
         let shared = Shared::with_egress(catalogue, Egress::new(Filter::for_test_server()));
         let api = ApiServer::new(config, Arc::clone(&store), shared, security);
         version::found(&api, options.version).await.map_err(failed("record the version"))?;
