@@ -7,7 +7,8 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use wheelhouse_tests::images::{self, BUSYBOX};
-use wheelhouse_tests::{Kubectl, Options, Process, Service, Tenant, can_run, holds, until};
+use wheelhouse_tests::workload::pod;
+use wheelhouse_tests::{Kubectl, Options, Process, Service, Tenant, can_run, fetch, holds, until};
 
 /// Everything asked for here takes seconds on an idle machine.
 const SOON: Duration = Duration::from_secs(90);
@@ -36,6 +37,7 @@ fn nodes_come_and_go_by_a_number() {
     let node = kubectl.object(&["node", "workers-1"]);
     assert_eq!((&node["metadata"]["labels"]["tier"], &node["metadata"]["labels"]["wheelhouse.dev/node-group"]), (&json!("web"), &json!("workers")));
     pods_run_on_both(&kubectl);
+    a_load_balancer_answers_without_any_setting(&kubectl);
 
     let kept = a_node_that_goes_is_emptied_first(&tenant, &kubectl);
     tenant.run(&["node-group", "scale", "demo", "workers", "--desired", "3", "--wait=90s"]).ok();
@@ -82,6 +84,16 @@ fn pods_run_on_both(kubectl: &Kubectl) {
     kubectl.apply(&json!({"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": {"name": "web"}, "spec": budget}));
     let homes = until("four pods run", SOON, || Some(homes(kubectl)).filter(|homes| homes.len() == 4));
     assert_eq!(homes.into_iter().collect::<BTreeSet<_>>().len(), 2, "they are spread");
+}
+
+fn a_load_balancer_answers_without_any_setting(kubectl: &Kubectl) {
+    kubectl.apply(&pod("public", "echo hello > /index.html; busybox httpd -f -p 8080 -h /"));
+    kubectl.run(&["expose", "pod", "public", "--type=LoadBalancer", "--port=80", "--target-port=8080"]).ok();
+    let address = || kubectl.object(&["service", "public"])["status"]["loadBalancer"]["ingress"][0]["ip"].as_str().map(str::to_owned);
+    let address = until("the Service has an address", SOON, address);
+    assert!(address.starts_with("198.18.") && address.ends_with(".192"), "{address}");
+    until("it answers", SOON, || fetch(&format!("{address}:80"), "/").ok().filter(|page| page.contains("hello")));
+    kubectl.run(&["delete", "pod/public", "service/public"]).ok();
 }
 
 /// Answers the node that stays.

@@ -1,4 +1,5 @@
-//! Assigns addresses to LoadBalancer Services from the ranges in the ConfigMap `kube-system/wheelhouse-load-balancer`.
+//! Assigns addresses to LoadBalancer Services from the ranges in the ConfigMap `kube-system/wheelhouse-load-balancer`. Without it,
+//! they come from the ranges that a provider has reserved, which it names in a label of its Nodes.
 //!
 //! The Services' statuses are the only record of assignments, and one key covers all Services, so no address is assigned twice. A condition marks the
 //! addresses as ours: nodes announce only those, and Services that another controller serves are left alone.
@@ -14,6 +15,7 @@ use std::net::IpAddr;
 use k8s_openapi::api::core::v1::{ConfigMap, LoadBalancerIngress, Node, Service, ServiceSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use wheelhouse_base::Timestamp;
+use wheelhouse_kinds::fleet::node_group::LOAD_BALANCER_ADDRESSES_LABEL as LABEL;
 use wheelhouse_kinds::framework::dependency::{Dependency, same_object};
 use wheelhouse_kinds::plan::{EventNote, EventType, MAX_OPERATIONS, Operation, Plan};
 use wheelhouse_kinds::reconciler::{Context, Reconciler, Trigger};
@@ -50,11 +52,12 @@ impl Reconciler for LoadBalancerController {
         vec![
             Trigger { resource: ResourceName::of::<ConfigMap>(), keys: config_changed },
             Trigger { resource: ResourceName::of::<Service>(), keys: service_changed },
+            Trigger { resource: ResourceName::of::<Node>(), keys: node_changed },
         ]
     }
 
     fn reconcile(&self, _: &Key, view: &View, cx: &Context<'_>, (): &mut ()) -> Plan {
-        let mut allocator = view.get::<ConfigMap>(NAMESPACE, CONFIG).map(|config| Allocator::new(&config, view));
+        let mut allocator = Source::of(view).map(|source| Allocator::new(source, view));
         let is_foreign = |service: &Service| is_for_aws(service) || (!is_assigned(service) && ingress(service).next().is_some());
         let mut services: Vec<_> = view.list::<Service>(None).filter(|service| is_relevant(service)).collect();
         // Requests for a specific address go first, then the oldest Service.
@@ -82,7 +85,36 @@ fn service_changed(_: &View, change: &ObjectChange) -> Vec<Key> {
     sides.any(|service| is_relevant(&service)).then(|| Key::new(NAMESPACE, CONFIG)).into_iter().collect()
 }
 
+fn node_changed(_: &View, change: &ObjectChange) -> Vec<Key> {
+    let [old, new] = [&change.old, &change.new].map(|side| side.as_ref().and_then(|node| node.label(LABEL)));
+    (old != new).then(|| Key::new(NAMESPACE, CONFIG)).into_iter().collect()
+}
+
+/// Where the ranges come from, with their text.
+enum Source {
+    ConfigMap(String),
+    Nodes(String),
+}
+
+impl Source {
+    fn of(view: &View) -> Option<Self> {
+        if let Some(config) = view.get::<ConfigMap>(NAMESPACE, CONFIG) {
+            return Some(Self::ConfigMap(config.data.as_ref().and_then(|data| data.get("addresses")).cloned().unwrap_or_default()));
+        }
+        let ranges: BTreeSet<&str> = view.records(&ResourceName::of::<Node>(), None).filter_map(|node| node.label(LABEL)).collect();
+        (!ranges.is_empty()).then(|| Self::Nodes(Vec::from_iter(ranges).join(",")))
+    }
+
+    fn explain(&self, problem: &str) -> String {
+        match self {
+            Self::ConfigMap(_) => format!("ConfigMap {NAMESPACE}/{CONFIG}: {problem}"),
+            Self::Nodes(ranges) => format!("{problem}, which defaults to the nodes' {ranges}; set it in the ConfigMap {NAMESPACE}/{CONFIG}"),
+        }
+    }
+}
+
 struct Allocator {
+    source: Source,
     pool: Result<Pool, InvalidRange>,
     /// Addresses of nodes and Services.
     used: BTreeSet<IpAddr>,
@@ -91,7 +123,7 @@ struct Allocator {
 }
 
 impl Allocator {
-    fn new(config: &ConfigMap, view: &View) -> Self {
+    fn new(source: Source, view: &View) -> Self {
         let mut used = BTreeSet::new();
         for service in view.list::<Service>(None) {
             let external = service.spec.iter().flat_map(|spec| spec.external_ips.iter().flatten());
@@ -101,8 +133,13 @@ impl Allocator {
             let addresses = node.status.iter().flat_map(|status| status.addresses.iter().flatten());
             used.extend(addresses.filter_map(|entry| entry.address.parse::<IpAddr>().ok()));
         }
-        let ranges = config.data.as_ref().and_then(|data| data.get("addresses"));
-        Self { pool: ranges.map_or("", String::as_str).parse(), used, exhausted: [false; 2] }
+        let (Source::ConfigMap(ranges) | Source::Nodes(ranges)) = &source;
+        Self { pool: ranges.parse(), source, used, exhausted: [false; 2] }
+    }
+
+    /// A provider gives the range of a cluster's former nodes to another cluster.
+    fn may_keep(&self, ip: IpAddr) -> bool {
+        matches!(self.source, Source::ConfigMap(_)) || self.pool.as_ref().map_or(true, |pool| pool.contains(ip))
     }
 
     /// One address for each IP family of the Service, or why there is none. A Service keeps its address until it gets another that it requested.
@@ -115,12 +152,12 @@ impl Allocator {
             return Outcome { addresses: ingress_ips(service).collect(), problem };
         }
         for ipv6 in families {
-            let current = ingress_ips(service).find(|ip| ip.is_ipv6() == ipv6);
+            let current = ingress_ips(service).find(|ip| ip.is_ipv6() == ipv6 && self.may_keep(*ip));
             let wanted = wanted.filter(|ip| ip.is_ipv6() == ipv6);
             let kept = current.filter(|_| wanted.is_none() || wanted == current);
             let result = kept.map_or_else(|| self.allocate(ipv6, wanted), Ok);
             outcome.addresses.extend(result.as_ref().ok().copied().or(current));
-            outcome.problem = outcome.problem.or(result.err().map(|problem| format!("ConfigMap {NAMESPACE}/{CONFIG}: {problem}")));
+            outcome.problem = outcome.problem.or(result.err().map(|problem| self.source.explain(&problem)));
         }
         outcome
     }

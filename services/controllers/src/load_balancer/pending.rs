@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use k8s_openapi::api::core::v1::{ConfigMap, Service};
+use k8s_openapi::api::core::v1::Service;
 use k8s_openapi::api::networking::v1::{Ingress, IngressClass};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use wheelhouse_base::Timestamp;
@@ -11,7 +11,7 @@ use wheelhouse_kinds::reconciler::{Context, Reconciler, Trigger};
 use wheelhouse_kinds::validation::{items, text};
 use wheelhouse_kinds::view::{Key, ResourceName, View};
 
-use super::{CONFIG, NAMESPACE, ingress, is_for_aws};
+use super::{CONFIG, NAMESPACE, Source, ingress, is_for_aws};
 
 /// An installed controller has this long to show itself, with an address or a finalizer.
 const GRACE: Duration = Duration::from_secs(10);
@@ -65,7 +65,7 @@ fn advice_for_service(service: &Service, view: &View) -> Option<String> {
         Some(class) => format!("install the controller of the class {class}"),
         None if is_for_aws(service) => "install the AWS Load Balancer Controller".to_owned(),
         // The controller that assigns addresses reports its own failures.
-        None if view.get::<ConfigMap>(NAMESPACE, CONFIG).is_some() => return None,
+        None if Source::of(view).is_some() => return None,
         None => format!(
             "install a load balancer controller, or name free addresses of the nodes' subnet: \
              kubectl -n {NAMESPACE} create configmap {CONFIG} --from-literal=addresses=FIRST-LAST"

@@ -58,6 +58,25 @@ fn addresses_survive_an_invalid_pool_and_foreign_services_are_untouched() {
 }
 
 #[test]
+fn without_the_config_map_services_follow_the_range_of_the_nodes() {
+    let mut world = World::new();
+    let label = |world: &mut World, range: &str| {
+        world.put(json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "n", "labels": {LABEL: range}}}));
+    };
+    add(&mut world, "a", json!({}));
+    add(&mut world, "b", json!({}));
+    label(&mut world, "10.0.0.8-10.0.0.8");
+    assert_eq!(reconcile(&mut world), ["10.0.0.8", ""]);
+    let message = condition(&world.view().get::<Service>("n", "b").unwrap()).unwrap().message.clone();
+    assert!(message.ends_with("the nodes' 10.0.0.8-10.0.0.8; set it in the ConfigMap kube-system/wheelhouse-load-balancer"), "{message}");
+    label(&mut world, "10.0.0.16-10.0.0.23");
+    assert_eq!(reconcile(&mut world), ["10.0.0.16", "10.0.0.17"]);
+    configure(&mut world, "10.0.0.200");
+    add(&mut world, "c", json!({}));
+    assert_eq!(reconcile(&mut world), ["10.0.0.16", "10.0.0.17", "10.0.0.200"]);
+}
+
+#[test]
 fn services_of_the_aws_load_balancer_controller_get_no_address() {
     let mut world = World::new();
     configure(&mut world, "10.0.0.1-10.0.0.3");

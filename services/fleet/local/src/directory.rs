@@ -37,6 +37,9 @@ pub struct Record {
     pub launched: i64,
     /// Its own on the link.
     pub number: u8,
+    /// The first number of the block that its cluster's LoadBalancer Services have on the link.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub block: Option<u8>,
     /// `host:port` of the cluster's endpoint.
     pub endpoint: String,
     /// What `wheelhouse-node` is started with.

@@ -19,5 +19,6 @@ pub mod directory;
 pub mod keeper;
 pub mod link;
 pub mod machine;
+mod numbers;
 pub mod program;
 pub mod provider;

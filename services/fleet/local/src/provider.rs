@@ -16,8 +16,8 @@ use wheelhouse_node_groups::well_known::{ARCH_LABEL, INSTANCE_TYPE_LABEL, REGION
 use wheelhouse_node_groups::world::{Instance, Phase};
 
 use crate::directory::{Directory, Record, Template};
-use crate::link::{self, FIRST_MACHINE};
 use crate::machine::Machine;
+use crate::{link, numbers};
 
 /// Digits of a machine's name that tell groups of the same name apart.
 const DIGITS: usize = 6;
@@ -55,8 +55,7 @@ impl Local {
         }
         let template = self.directory.read_template(&owner.uid, &launch.template).map_err(unavailable)?;
         let template = template.ok_or_else(|| ProviderError::Refused(format!("launch template {} not found", launch.template)))?;
-        let number = (FIRST_MACHINE..=u8::MAX - 1).find(|number| machines.iter().all(|record| record.number != *number));
-        let number = number.ok_or_else(|| ProviderError::Crowded("no free IP address for another local machine".into()))?;
+        let number = numbers::for_machine(&machines).ok_or_else(|| ProviderError::Crowded("no free IP address for another local machine".into()))?;
         let node = format!("{}-{}", owner.group, launch.ordinal);
         let named = ["--node-name".to_owned(), node.clone()];
         let record = Record {
@@ -69,6 +68,7 @@ impl Local {
             fingerprint: launch.fingerprint.clone(),
             launched: SystemClock.now().as_secs(),
             number,
+            block: numbers::block_for(owner, &machines, number),
             endpoint: template.endpoint,
             arguments: template.arguments.into_iter().chain(named).collect(),
             token: template.token,
@@ -102,7 +102,8 @@ impl Local {
     fn seen(&self, record: &Record) -> Instance {
         // One that does not run boots, or boots again.
         let phase = if Machine::of(&self.directory, record).runs() { Phase::Running } else { Phase::Pending };
-        instance(record, if record.ending { Phase::Ending } else { phase })
+        let addresses = self.directory.network().zip(record.block).map(|(network, block)| numbers::range(network, block));
+        Instance { load_balancer_addresses: addresses.unwrap_or_default(), ..instance(record, if record.ending { Phase::Ending } else { phase }) }
     }
 }
 

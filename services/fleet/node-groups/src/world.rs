@@ -58,6 +58,8 @@ pub struct Instance {
     pub may_survive: bool,
     /// A problem with this machine that the group reports.
     pub problem: Option<Blocker>,
+    /// `FIRST-LAST`, if the provider has reserved addresses of its subnet for the cluster's LoadBalancer Services.
+    pub load_balancer_addresses: String,
 }
 
 impl Instance {

@@ -44,6 +44,8 @@ pub const FINALIZER: &str = "fleet.wheelhouse.dev/node-group";
 
 /// On every node of a group, with the group's name.
 pub const NODE_LABEL: &str = "wheelhouse.dev/node-group";
+/// On a Node: the range `FIRST-LAST` of its subnet that its provider has reserved for the cluster's LoadBalancer Services.
+pub const LOAD_BALANCER_ADDRESSES_LABEL: &str = "wheelhouse.dev/load-balancer-addresses";
 
 /// The user agent of the groups' controller, and so the manager of the fields that it sets on Nodes.
 pub const FIELD_MANAGER: &str = "wheelhouse-node-groups";

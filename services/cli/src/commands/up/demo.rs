@@ -128,7 +128,7 @@ async fn deploy(client: &Client) -> Result<Option<SocketAddr>, ClientError> {
     let mut addresses = nodes["items"][0]["status"]["addresses"].as_array().into_iter().flatten();
     let node = addresses.find_map(|entry| entry["address"].as_str()?.parse::<IpAddr>().ok());
     if let Some(IpAddr::V4(node)) = node {
-        // Local nodes take the lowest free addresses of their bridge's /24.
+        // Local nodes take the lowest free addresses of their bridge's /24, and other clusters' Services those below 200.
         let [a, b, c, _] = node.octets();
         let data = json!({"addresses": format!("{a}.{b}.{c}.200-{a}.{b}.{c}.250")});
         let pool = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "wheelhouse-load-balancer"}, "data": data});

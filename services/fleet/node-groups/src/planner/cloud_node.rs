@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use wheelhouse_base::Timestamp;
+use wheelhouse_kinds::fleet::node_group::LOAD_BALANCER_ADDRESSES_LABEL;
 use wheelhouse_tenant_types::scaling::node_provider_id;
 
 use super::Round;
@@ -21,7 +22,12 @@ impl Round<'_, '_> {
             if instance.failure.is_some() {
                 continue;
             }
-            let labels = [(INSTANCE_TYPE_LABEL, &instance.instance_type), (REGION_LABEL, &instance.region), (ZONE_LABEL, &instance.zone)];
+            let labels = [
+                (INSTANCE_TYPE_LABEL, &instance.instance_type),
+                (REGION_LABEL, &instance.region),
+                (ZONE_LABEL, &instance.zone),
+                (LOAD_BALANCER_ADDRESSES_LABEL, &instance.load_balancer_addresses),
+            ];
             let labels: BTreeMap<_, _> = labels.into_iter().filter(|(_, value)| !value.is_empty()).map(|(key, value)| (key, value.clone())).collect();
             let provider_id = node_provider_id(&self.spec.provider, &instance.zone, &instance.id);
             self.actions.push(Action::Initialize { node: instance.node.clone(), provider_id, labels });
