@@ -14,7 +14,7 @@ import sys
 from collections.abc import Iterable
 from pathlib import Path
 
-from . import admission, catalog, controllers, generate, inputs, intended, round_trip, sandbox, servers
+from . import admission, catalog, controllers, generate, inputs, intended, packing, round_trip, sandbox, servers
 from .case import Case, Verb
 from .client import Client, Request
 from .report import Report
@@ -44,6 +44,10 @@ def main() -> int:
             seeds = itertools.islice(itertools.count(options.seed), count)
             with servers.running(programs, controllers.STOCK_FLAGS, ",".join(controllers.NAMES), controllers.OUR_FLAGS) as (stock, ours):
                 return controllers.compare(stock, ours, seeds, math.inf if options.seconds is None else options.seconds)
+        if options.packing:
+            both = servers.running(programs, (), packing.CONTROLLERS, packing.OUR_FLAGS, fallback=packing.OUR_MINOR, scheduler_profile=packing.PROFILE)
+            with both as (stock, ours):
+                return packing.compare(stock, ours, range(options.seed, options.seed + (options.cases or packing.DEFAULT_CASES)))
         with servers.running(programs) as (stock, ours):
             if options.protobuf:
                 return round_trip.compare(stock, ours, programs.ours, bases, options.fixtures)
@@ -71,6 +75,7 @@ def _parser() -> argparse.ArgumentParser:
     mode.add_argument("--protobuf", action="store_true", help="send every field through protobuf in both directions instead")
     mode.add_argument("--inputs", nargs="*", choices=list(inputs.PARTS), help="compare which spellings and certificates are accepted instead")
     mode.add_argument("--controllers", action="store_true", help="compare controllers instead; a case is the sequence of one seed, from --seed on")
+    mode.add_argument("--packing", action="store_true", help="compare where both schedulers place a pod with MostAllocated instead")
     mode.add_argument("--admission", action="store_true", help="compare requests under admission policies and webhooks instead")
     parser.add_argument("--in-namespace", action="store_true", help=argparse.SUPPRESS)
     return parser

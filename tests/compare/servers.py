@@ -14,6 +14,7 @@ from pathlib import Path
 
 from . import sandbox
 from .client import Client, wait_for
+from .tree import Json
 
 # The network namespace is private, so fixed ports cannot collide.
 OUR_PORT = 24600
@@ -57,16 +58,22 @@ class Programs:
 
 @contextmanager
 def running(
-    programs: Programs, stock_flags: Iterable[str] = (), controllers: str = "", our_flags: Iterable[str] = (), oldest: int = OLDEST_MINOR
+    programs: Programs,
+    stock_flags: Iterable[str] = (),
+    controllers: str = "",
+    our_flags: Iterable[str] = (),
+    oldest: int = OLDEST_MINOR,
+    fallback: int = DEFAULT_MINOR,
+    scheduler_profile: Json = None,
 ) -> Iterator[tuple[Client, Client]]:
     """Yields clients for the stock server and for ours. Both authenticate with the same certificate, and run the comma-separated `controllers`.
 
-    Ours has the stock server's minor, unless that is below `oldest`.
+    Ours has the stock server's minor, or `fallback` if that is below `oldest`.
     """
     with sandbox.prepared(), tempfile.TemporaryDirectory(prefix="wheelhouse-compare-") as name, ExitStack() as stack:
         folder = Path(name)
         stock_minor = minor_of_program(programs.stock)
-        our_minor = stock_minor if stock_minor >= oldest else DEFAULT_MINOR
+        our_minor = stock_minor if stock_minor >= oldest else fallback
         gates = [] if our_minor == stock_minor else ["--feature-gates=" + ",".join(f"{gate}=true" for gate in GATES)]
         processes = _Processes(folder, stack, _FRUGAL_GO if controllers else {})
         processes.start("etcd", _etcd_command(programs.etcd, folder))
@@ -86,6 +93,8 @@ def running(
             processes.start("kube-controller-manager", [*_manager_command(programs.stock, folder, controllers), *gates])
             # With the gates it would wait for alpha APIs that are not served.
             scheduler = [str(Path(programs.stock).with_name("kube-scheduler")), f"--kubeconfig={folder}/stock.kubeconfig"]
+            if scheduler_profile:
+                scheduler.append(f"--config={_scheduler_config(folder, scheduler_profile)}")
             processes.start("kube-scheduler", [*scheduler, "--leader-elect=false", "--secure-port=0", "--kube-api-qps=-1"])
         yield stock, Client("Wheelhouse", OUR_PORT, _tls(folder, "certificate-authority"))
 
@@ -162,6 +171,14 @@ def _manager_command(apiserver: str, folder: Path, controllers: str) -> list[str
         # It also delays the first run for a new autoscaler.
         "--horizontal-pod-autoscaler-sync-period=7s",
     ]
+
+
+def _scheduler_config(folder: Path, profile: Json) -> Path:
+    """With this file, kube-scheduler ignores the flags of its connection."""
+    config = {"clientConnection": {"kubeconfig": f"{folder}/stock.kubeconfig", "qps": -1}, "profiles": [profile]}
+    file = folder / "scheduler.json"
+    file.write_text(json.dumps({"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration", **config}))
+    return file
 
 
 def _stock_command(program: str, folder: Path) -> list[str]:

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! cargo run --example local -- --listen 127.0.0.1:16443 --kubeconfig /tmp/local.kubeconfig [--version v1.36] [--controllers a,b,-c] [--pod-port PORT]
-//!     [--egress-allow HOST:PORT] [--scheduler] [--codec]
+//!     [--egress-allow HOST:PORT] [--scheduler [--scoring MostAllocated]] [--codec]
 //! ```
 //!
 //! It is for playing recorded answers and for trying `kubectl` by hand; the product's process is the host.
@@ -29,6 +29,7 @@ use wheelhouse_client::{Client, Identity, PatchKind};
 use wheelhouse_controllers::effects::NoEffects;
 use wheelhouse_controllers::feed::Consumer;
 use wheelhouse_controllers::{Controllers, Selection, catalog};
+use wheelhouse_kinds::fleet::cluster::settings::Scoring;
 use wheelhouse_kinds::registry::{Profile, Registry};
 use wheelhouse_meta::time::rfc3339_micro;
 use wheelhouse_mvcc::{Command, Fence};
@@ -89,6 +90,9 @@ async fn main() -> anyhow::Result<()> {
     let term = store.leadership().borrow().term;
     let client = Client::new(Arc::new(InProcess(server.clone()))).extension(Fence { term });
     let scheduler = has("--scheduler").then(|| Scheduler::new(client.clone(), clock.clone(), SchedulerMetrics::new(server.metrics()), "local"));
+    if let Some(scheduler) = scheduler.as_ref().filter(|_| flag("--scoring", "") == "MostAllocated") {
+        scheduler.set_scoring(Scoring::MostAllocated);
+    }
     let controllers = Controllers {
         store: store.clone(),
         registry: Arc::new(registry),

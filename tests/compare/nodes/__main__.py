@@ -9,13 +9,15 @@ from pathlib import Path
 
 from ..sandbox import SetupError
 from ..tree import Json
-from . import charts, draw, isolation, site
+from . import charts, draw, isolation, owner, site
 from .run import Run
 from .trial import Player
 
 
 def main() -> int:
     options = _parser().parse_args()
+    if options.queries and not options.kube_state_metrics:
+        _parser().error("--queries needs --kube-state-metrics")
     signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
     try:
         if not options.inside:
@@ -25,8 +27,10 @@ def main() -> int:
         if options.report:
             options.report.write_text("")
         agent = (options.agent or options.programs) / "wheelhouse-node"
-        player = Player(*site.start(options.inside, options.programs, agent, options.kubernetes))
-        return Run(player, options.replays, options.shrink, options.report).play(cases, max(options.parallel, 1))
+        api, stock, ours = site.start(options.inside, options.programs, agent, options.kubernetes)
+        if any(getattr(options, part) for part in owner.PARTS):
+            return owner.compare(api, (stock, ours), options)
+        return Run(Player(api, stock, ours), options.replays, options.shrink, options.report).play(cases, max(options.parallel, 1))
     except (SetupError, OSError, subprocess.SubprocessError) as error:
         print(f"compare: {error}", file=sys.stderr)
         return 2
@@ -49,6 +53,12 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--replays", type=int, default=3, metavar="N", help="how often a difference must show again (default: 3)")
     parser.add_argument("--shrink", type=int, default=20, metavar="N", help="attempts to reduce each reproduction (default: 20)")
     parser.add_argument("--report", type=Path, metavar="FILE", help="also write each pod with unexplained differences as a line of JSON")
+    instead = parser.add_argument_group("instead of drawn pods")
+    instead.add_argument("--endpoints", action="store_true", help="compare the nodes' events, and their kubelets' endpoints and series")
+    instead.add_argument("--probes", action="store_true", help="compare which of the generated servers pass a probe")
+    instead.add_argument("--queries", type=Path, metavar="DIR", help="compare which queries of this checkout of kube-prometheus have data")
+    instead.add_argument("--kube-state-metrics", type=Path, metavar="FILE", help="the program, which --queries needs")
+    parser.add_argument("--prometheus", type=Path, help=argparse.SUPPRESS)
     parser.add_argument("--nodes", action="store_true", help=argparse.SUPPRESS)
     parser.add_argument("--inside", type=Path, help=argparse.SUPPRESS)
     return parser

@@ -42,6 +42,7 @@ class Api:
         fields = dict(re.findall(r'([\w-]+): "?([^"\n]+)', kubeconfig))
         ca, certificate, key = (base64.b64decode(fields[f"{name}-data"]) for name in ("certificate-authority", "client-certificate", "client-key"))
         (folder / "client.pem").write_bytes(certificate + key)
+        self.kubeconfig = kubeconfig
         self._name = fields["tls-server-name"]
         self._tls = ssl.create_default_context(cadata=ca.decode())
         self._tls.load_cert_chain(folder / "client.pem")

@@ -11,6 +11,7 @@
 Only `pod` is required. Each side puts its own namespace in the place of NAMESPACE.
 """
 
+import json
 import os
 import stat
 from pathlib import Path
@@ -25,6 +26,10 @@ CLUSTER_OBJECTS: list[Json] = [
     {"apiVersion": "node.k8s.io/v1", "kind": "RuntimeClass", "metadata": {"name": name}, "handler": "runc", **more}
     for name, more in (("plain", {}), ("heavy", {"overhead": {"podFixed": {"cpu": "10m", "memory": "8Mi"}}}))
 ]
+
+
+def with_namespace(value: Json, namespace: str) -> Json:
+    return json.loads(json.dumps(value).replace(NAMESPACE, namespace))
 
 
 def containers(pod: Json) -> list[Json]:

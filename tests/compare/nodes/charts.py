@@ -52,8 +52,11 @@ def case(template: Json, workload: Json, rendered: list[Json]) -> Json:
 
 
 def _render(chart: Path) -> list[Json]:
-    manifests = subprocess.check_output(["helm", "template", "app", chart, "--kube-version=1.36.0", "--skip-tests", "--kubeconfig=/dev/null"])
-    # kubectl converts the YAML, and prints one object after another.
+    return parse(subprocess.check_output(["helm", "template", "app", chart, "--kube-version=1.36.0", "--skip-tests", "--kubeconfig=/dev/null"]))
+
+
+def parse(manifests: bytes) -> list[Json]:
+    """Converts YAML with kubectl, which prints one object after another."""
     convert = ["kubectl", "label", "--local", "--kubeconfig=/dev/null", "--filename=-", "--output=json", "compared=yes"]
     documents = re.findall(r"^\{$.*?^\}$", subprocess.check_output(convert, input=manifests).decode(), re.MULTILINE | re.DOTALL)
     return [json.loads(text, object_pairs_hook=lambda pairs: {name: value for name, value in pairs if value is not None}) for text in documents]

@@ -53,8 +53,8 @@ class Rule:
         )
 
 
-def load() -> list[Rule]:
-    return [Rule(**entry) for entry in tomllib.loads(Path(__file__).with_name("explained.toml").read_text()).values()]
+def load(file: str = "explained.toml") -> list[Rule]:
+    return [Rule(**entry) for entry in tomllib.loads(Path(__file__).with_name(file).read_text()).values()]
 
 
 def unexplained(step: str, case: Json, views: tuple[Json, Json], rules: list[Rule]) -> list[Finding]:

@@ -10,6 +10,8 @@
 //   sickly       fails its HTTP probes after SIGUSR2, instead of exiting
 //   listen=PORT  answers HTTP, and sends the head of each request
 //   message=FILE writes a termination message
+//   busy=FILE    computes and writes to FILE, in a second process
+//   greedy       takes memory until it is killed
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <poll.h>
@@ -22,7 +24,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-enum { MAX_SOURCES = 32, MAX_TEXT = 2048, SHUTDOWN_MICROSECONDS = 500000 };
+enum { MAX_SOURCES = 32, MAX_TEXT = 2048, SHUTDOWN_MICROSECONDS = 500000, ROUNDS_PER_WRITE = 10000000, MEBIBYTE = 1 << 20 };
 
 static char **arguments;
 
@@ -108,6 +110,12 @@ static int serve(int code) {
     }
 }
 
+static void work(const char *path) {
+    int file = open(path, O_WRONLY | O_CREAT | O_SYNC, 0644);
+    for (unsigned long round = 0;; round++)
+        if (round % ROUNDS_PER_WRITE == 0) pwrite(file, &round, sizeof round, 0);
+}
+
 int main(int count, char **values) {
     if (count < 2) return 2;
     arguments = values;
@@ -118,6 +126,8 @@ int main(int count, char **values) {
     }
     dprintf(STDOUT_FILENO, "first line\nsecond line\n");
     if (option("message=")) dprintf(open(option("message="), O_WRONLY), "last words\n");
+    if (option("busy=") && !fork()) work(option("busy="));
+    while (option("greedy")) memset(malloc(MEBIBYTE), 1, MEBIBYTE);
     code = serve(code);
     say("exit");
     return code;

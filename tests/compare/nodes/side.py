@@ -12,7 +12,7 @@ from ..client import wait_for
 from ..tree import Json
 from . import journal, process, view
 from .api import Api, collection
-from .case import FOLDER, NAMESPACE, containers, populate
+from .case import FOLDER, NAMESPACE, containers, populate, with_namespace
 from .site import Node
 
 
@@ -22,7 +22,7 @@ class Side:
         self._namespace = f"{node.name.removeprefix('node-')}-{number:05}"
         self._path = f"/api/v1/namespaces/{self._namespace}"
         self._folder = FOLDER.replace(NAMESPACE, self._namespace)
-        self._case = json.loads(json.dumps(case).replace(NAMESPACE, self._namespace))
+        self._case = with_namespace(case, self._namespace)
         self._name = self._case["pod"]["metadata"]["name"]
         self._objects: list[Json] = []
         # Each pod as the last write returned it.
@@ -121,7 +121,7 @@ class Side:
 
     def progress(self) -> object:
         """A value that changes when something new happens, and is cheap to get."""
-        return [(_version(pod), len(self._events(name))) for name, pod in self._pods.items()], len(set(self._entries))
+        return [(_version(pod), len(self._events(name))) for name, pod in self._pods.items()], len(set(self._entries)), len(self._all_events())
 
     def look(self) -> Json:
         seen = dict(self._init_containers)
@@ -130,7 +130,7 @@ class Side:
                 seen[name] = process.read(pid, self._listed(name))
         found = {"processes": seen, "journal": journal.summary(list(self._entries), _stop_order(self.pod)), "ports": self._ports()}
         for name, pod in self._pods.items():
-            found["pod" if name == self._name else name] = {**view.status(pod), "events": self._events(name)}
+            found["pod" if name == self._name else name] = {**view.status(pod), "events": view.whole_events(self._all_events(), name)}
         return view.normalized(found)
 
     def _run(self, pod: Json) -> None:
@@ -174,7 +174,10 @@ class Side:
         return paths
 
     def _events(self, pod: str) -> dict[str, str]:
-        return view.reasons_of(list(self._api.events[self._namespace].values()), pod)
+        return view.reasons_of(self._all_events(), pod)
+
+    def _all_events(self) -> list[Json]:
+        return list(self._api.events[self._namespace].values())
 
     def _ports(self) -> dict[str, bool]:
         """Whether each host port and node port accepts connections."""

@@ -18,13 +18,13 @@ from . import image, isolation
 from .api import Api
 from .case import CLUSTER_OBJECTS, SECCOMP_PROFILE
 
-_GATEWAY = "198.18.0.1"
+GATEWAY = "198.18.0.1"
 _FILES = {
     "etc/passwd": "root:x:0:0::/root:/bin/sh\n",
     "etc/group": "root:x:0:\n",
     "etc/protocols": "tcp 6 TCP\nudp 17 UDP\nsctp 132 SCTP\n",
     # With the oddities of real ones: systemd's dot, and repeated entries.
-    "etc/resolv.conf": f"nameserver {_GATEWAY}\nsearch . corp.test. cluster.local\noptions ndots:1 edns0\noptions ndots:2\n",
+    "etc/resolv.conf": f"nameserver {GATEWAY}\nsearch . corp.test. cluster.local\noptions ndots:1 edns0\noptions ndots:2\n",
     f"var/lib/kubelet/seccomp/{SECCOMP_PROFILE}": '{"defaultAction": "SCMP_ACT_ALLOW"}',
 }
 _JOIN_FLAGS = ("--state-dir=/var/lib/node", "--kubelet-dir=/var/lib/kubelet", "--disk-reserve=1")
@@ -41,7 +41,7 @@ def start(folder: Path, programs: Path, agent: Path, kubernetes: Path) -> tuple[
     """Returns the cluster, its stock node and its built-in node. They end with this process."""
     require_loopback_only(name for _, name in socket.if_nameindex())
     subprocess.run(["mount", "-t", "tmpfs", "tmpfs", "/run"], check=True)
-    _ip("link set lo up", "link add lan up type bridge", f"address add {_GATEWAY}/24 dev lan")
+    _ip("link set lo up", "link add lan up type bridge", f"address add {GATEWAY}/24 dev lan")
     api, join = _start_service(folder / "service", programs / "wheelhouse")
     archive = image.build(folder)
     stock, ours = (Node(name, f"198.18.0.{number}", folder / name) for number, name in enumerate(("node-stock", "node-built"), 2))
@@ -61,7 +61,7 @@ def _start_service(home: Path, program: Path) -> tuple[Api, list[str]]:
     def wheelhouse(*arguments: str) -> str:
         return subprocess.check_output([program, "--quiet", *arguments], env=variables, text=True)
 
-    launcher.start(program, home, variables, f"--data-dir={home}/data", "--no-archive", f"--advertise={_GATEWAY}")
+    launcher.start(program, home, variables, f"--data-dir={home}/data", "--no-archive", f"--advertise={GATEWAY}")
     wheelhouse("signup", "--name=compare", "--email=compare@example.org")
     wheelhouse("cluster", "create", "compare", "--wait")
     join = json.loads(wheelhouse("node-token", "create", "compare", "--output=json"))["joinCommand"]
@@ -70,7 +70,7 @@ def _start_service(home: Path, program: Path) -> tuple[Api, list[str]]:
 
 def _boot(node: Node, programs: list[Path], archive: bytes, join: list[str]) -> None:
     _ip(f"netns add {node.name}", f"link add {node.name} up master lan type veth peer eth0 netns {node.name}")
-    _ip("link set lo up", "link set eth0 up", f"address add {node.address}/24 dev eth0", f"route add default via {_GATEWAY}", namespace=node.name)
+    _ip("link set lo up", "link set eth0 up", f"address add {node.address}/24 dev eth0", f"route add default via {GATEWAY}", namespace=node.name)
     # The kubelet resolves its name for each status, and would wait for DNS to time out.
     own = {"etc/hosts": f"127.0.0.1 localhost\n{node.address} {node.name}\n", "etc/machine-id": uuid.uuid4().hex}
     for name, text in {**_FILES, **own, **{f"opt/{program.name}": "" for program in programs}}.items():

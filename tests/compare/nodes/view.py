@@ -50,9 +50,25 @@ def status(pod: Json) -> Json:
 
 def reasons_of(events: list[Json], pod: str) -> dict[str, str]:
     """The type of the node's events about a pod, by reason."""
-    own = [one for one in events if one["involvedObject"]["name"] == pod and one["source"].get("component") == "kubelet"]
+    own = _of_kubelet(events, pod)
     limit = {"throttled": "yes"} if sum(one.get("count", 1) for one in own) >= _EVENT_BURST else {}
     return limit | {one["reason"]: one["type"] for one in own if _BUSY not in one.get("message", "")}
+
+
+def whole_events(events: list[Json], name: str) -> Json:
+    """The node's events about an object, by reason and field path. Counts and times depend on the machine's load."""
+    whole: Json = {reason: {} for reason in reasons_of(events, name)}
+    for one in _of_kubelet(events, name):
+        if _BUSY not in one.get("message", ""):
+            about = {key: value for key, value in one["involvedObject"].items() if key not in ("resourceVersion", "fieldPath")}
+            fixed = {key: one.get(key) for key in ("type", "source", "reportingComponent", "reportingInstance", "action", "related")}
+            entry = whole[one["reason"]].setdefault(one["involvedObject"].get("fieldPath", "object"), {**fixed, "about": about, "messages": ""})
+            entry["messages"] = "\n".join(sorted({*entry["messages"].splitlines(), normalized(one.get("message", "")).replace("\n", " ")}))
+    return whole
+
+
+def _of_kubelet(events: list[Json], name: str) -> list[Json]:
+    return [one for one in events if one["involvedObject"]["name"] == name and one["source"].get("component") == "kubelet"]
 
 
 def is_over(pod: Json) -> bool:
