@@ -9,6 +9,7 @@ transcript.py describes the pages' format.
 """
 
 # Peer: kubectl (kubernetes-client): It runs the commands of the tenants' guides
+# Peer: Traefik (traefik): Its chart, at its defaults, serves the Ingress of a guide
 
 import argparse
 import contextlib
@@ -26,6 +27,8 @@ from collections.abc import Iterator
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
+from ecosystem.images import Image
+from ecosystem.manifests import CHECKOUTS, checkout
 from package.release import CHECKOUT
 
 from .debian import output
@@ -39,11 +42,17 @@ PROVIDER = "login.example.com"
 RECEIVER = "siem.example.com"
 # A service limits the sign-ups from one address.
 PAGES_PER_SERVICE = 15
+WITH_TRAEFIK = CHECKOUT / "docs/tenant/https.md"
 DELETE_CLUSTERS = "wheelhouse --quiet cluster list -o name | xargs -r -n1 wheelhouse cluster delete --yes --wait"
 
 
 def pages() -> list[Path]:
-    return [page for page in sorted(CHECKOUT.glob("docs/tenant/*.md")) if parse(page.read_text())]
+    """The guides that have commands, except the one that needs a checkout."""
+    return [page for page in sorted(CHECKOUT.glob("docs/tenant/*.md")) if parse(page.read_text()) and page != WITH_TRAEFIK]
+
+
+def traefik_chart() -> Path | None:
+    return checkout("traefik") / "traefik" if CHECKOUTS in os.environ and checkout("traefik").is_dir() else None
 
 
 def installed(name: str) -> str:
@@ -133,6 +142,33 @@ class Fixtures(contextlib.ExitStack):
         self.export(VAULT_ADDR="http://127.0.0.1:8200", VAULT_TOKEN="root")
         self.shell.run(f"PATH='{Path(installed('vault')).parent}':$PATH; vault server -dev -dev-root-token-id=root &> vault.log &")
         self.shell.run("cat vault.log; grep -q 'Root Token' vault.log", is_polled=True)
+
+    def podman(self) -> None:
+        """Podman with a store in the page's home, which has a stand-in for the guides' base image."""
+        self.shell.run("""printf '[storage]\\ndriver="vfs"\\ngraphroot="%s/graph"\\nrunroot="/run/netns/podman"\\n' ~ > storage.conf""")
+        self.shell.run("export CONTAINERS_STORAGE_CONF=~/storage.conf && printf '*\\n!index.html\\n' > .containerignore")
+        self.shell.run(f"'{CHECKOUT}/tools/demo-image' docker.io/library/busybox:1.37 | podman load")
+
+    def registry(self) -> None:
+        """The registry's program without its container, and a directory for containerd that the machine does not share."""
+        self.shell.run("mount -t tmpfs tmpfs /etc/containerd")
+        self.callback(self.shell.run, "umount /etc/containerd")
+        self.shell.run("""echo "{version: '0.1', http: {addr: ':5000'}, storage: {filesystem: {rootdirectory: $HOME/registry}}}" > registry.yaml""")
+        self.shell.run(f"'{installed('registry')}' serve registry.yaml &> registry.log &")
+        self.shell.run("cat registry.log; grep -q listening registry.log", is_polled=True)
+
+    def traefik(self) -> None:
+        """Helm, the chart's checkout instead of its repository, and the program in the image that the chart names."""
+        chart = traefik_chart()
+        assert chart, f"needs a checkout of Traefik's chart in ${CHECKOUTS}/traefik"
+        self.shell.placeholders[re.compile(r"traefik --repo \S+")] = shlex.quote(str(chart))
+        self.shell.run(f"PATH='{Path(installed('helm')).parent}':$PATH")
+        name = self.shell.run(f"helm template '{chart}' | grep -om1 'docker.io/traefik:.*'")
+        image = Image.of("traefik", Path(installed("traefik")))
+        # The program needs the loader, although ldd calls it statically linked.
+        image.files.update({str(loader): loader for loader in Path("/").glob("lib*/ld-linux*")})
+        image.write(self.folder)
+        self.shell.run(f"wheelhouse image load demo ../traefik.tar --name {name}")
 
     def etcdctl(self) -> None:
         self.shell.run(f"PATH='{installed('etcd')}':$PATH")

@@ -5,7 +5,7 @@ import subprocess
 import sys
 import unittest
 
-from .guides import pages
+from .guides import WITH_TRAEFIK, pages, traefik_chart
 
 
 @unittest.skipUnless(os.geteuid() == 0, "needs root")
@@ -23,3 +23,7 @@ class Guides(unittest.TestCase):
 
     def test_last_third(self) -> None:
         self.follow(2)
+
+    @unittest.skipUnless(traefik_chart(), "needs Traefik's chart in WHEELHOUSE_OPERATORS")
+    def test_https(self) -> None:
+        subprocess.run([sys.executable, "-m", "install.guides", WITH_TRAEFIK], check=True)

@@ -53,6 +53,11 @@ fn the_last_third_of_the_guides_works_as_written() {
 }
 
 #[test]
+fn the_guide_from_an_image_to_https_works_as_written() {
+    unittest(&["install.test_guides.Guides.test_https"]);
+}
+
+#[test]
 fn the_release_files_and_tools_pass_their_unit_tests() {
     // tools/test runs `test_cargo` before all others.
     let own_runs = ["test_cargo", "test_guides", "test_join_script", "test_packages"];
@@ -86,8 +91,16 @@ fn admission_equals_that_of_kube_apiserver() {
 #[test]
 fn pods_run_as_on_the_stock_kubelet() {
     if can_run() {
-        let report = run("tools/suites/compare", &["--nodes", "--shrink=0", "--seeds", "8006", "8008", "8034", "8054", "8694"]).out;
-        assert!(report.contains("5 pods, of which 5 ran"), "not all pods ran");
+        let report = run("tools/suites/compare", &["--nodes", "--shrink=0", "--seeds", "8006", "8008", "8034", "8054", "8694", "27010596"]).out;
+        assert!(report.contains("6 pods, of which 6 ran"), "not all pods ran");
+    }
+}
+
+#[test]
+#[ignore = "slow; make soak runs it"]
+fn a_node_shows_its_owner_what_the_stock_kubelet_shows() {
+    if can_run() {
+        run("tools/suites/compare", &["--nodes", "--endpoints", "--probes"]);
     }
 }
 
