@@ -4,6 +4,7 @@
 //! texts are upstream's.
 
 use serde_json::Value;
+use wheelhouse_kinds::fleet::node_group::LOAD_BALANCER_ADDRESSES_LABEL;
 use wheelhouse_meta::{GroupResource, Status, gotext};
 use wheelhouse_schema::Gate;
 
@@ -366,7 +367,7 @@ impl Check<'_> {
 fn is_own_label(key: &str) -> bool {
     let domain = key.split_once('/').map_or("", |(domain, _)| domain);
     let within = |parent: &str| domain == parent || domain.strip_suffix(parent).is_some_and(|rest| rest.ends_with('.'));
-    if within("node-restriction.kubernetes.io") {
+    if within("node-restriction.kubernetes.io") || key == LOAD_BALANCER_ADDRESSES_LABEL {
         return false;
     }
     if !within("kubernetes.io") && !within("k8s.io") {
@@ -425,6 +426,8 @@ mod tests {
             refused,
             "nodes \"n1\" is forbidden: is not allowed to modify labels: node-restriction.kubernetes.io/x, node-role.kubernetes.io/control-plane"
         );
+        let refused = create(&node("n1", json!({LOAD_BALANCER_ADDRESSES_LABEL: "192.0.2.1-192.0.2.8"}))).unwrap_err();
+        assert!(refused.ends_with("labels: wheelhouse.dev/load-balancer-addresses"), "{refused}");
         let (old, mut new) = (node("n1", json!({})), node("n1", json!({})));
         new["spec"]["taints"] = json!([{"key": "k"}]);
         assert!(check(Operation::Update, nodes, ("", "n1"), Some(&old), Some(&new)).unwrap_err().ends_with("is not allowed to modify taints"));
