@@ -1,6 +1,7 @@
 //! The events of a resize, derived from the pod's conditions. Pure.
 
 use k8s_openapi::api::core::v1::{Container, Pod, PodCondition, PodStatus};
+use serde::Serialize;
 use serde_json::{Value, json};
 use wheelhouse_kinds::plan::EventType;
 
@@ -30,22 +31,40 @@ fn condition<'a>(status: &'a PodStatus, kind: &str) -> Option<&'a PodCondition> 
     status.conditions.iter().flatten().find(|condition| condition.type_ == kind)
 }
 
+/// The fields have the kubelet's order.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Summary<'a> {
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    init_containers: Vec<Value>,
+    containers: Vec<Value>,
+    generation: i64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<&'a str>,
+}
+
 fn message(state: &str, pod: &Pod, error: Option<&str>) -> String {
-    let list = |all: &[Container]| -> Value { all.iter().map(|one| json!({"name": one.name, "resources": one.resources})).collect() };
-    let spec = pod.spec.as_ref();
-    let mut summary = json!({"containers": spec.map(|spec| list(&spec.containers)), "generation": pod.metadata.generation});
-    if let Some(init) = spec.and_then(|spec| spec.init_containers.as_deref()) {
-        summary["initContainers"] = list(init);
-    }
-    if let Some(error) = error {
-        summary["error"] = error.into();
-    }
-    format!("Pod resize {state}: {summary}")
+    let entry = |one: &Container| json!({"name": one.name, "resources": one.resources});
+    let summary = Summary {
+        init_containers: pod.spec.iter().flat_map(|spec| spec.init_containers.iter().flatten()).map(entry).collect(),
+        containers: pod.spec.iter().flat_map(|spec| &spec.containers).map(entry).collect(),
+        generation: pod.metadata.generation.unwrap_or(0),
+        error,
+    };
+    format!("Pod resize {state}: {}", serde_json::to_string(&summary).unwrap_or_default())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_message_has_the_kubelets_order_of_fields() {
+        let spec = json!({"containers": [{"name": "a", "resources": {}}], "initContainers": [{"name": "b", "resources": {}}]});
+        let pod = serde_json::from_value(json!({"metadata": {"generation": 2}, "spec": spec})).unwrap();
+        let summary = r#"{"initContainers":[{"name":"b","resources":{}}],"containers":[{"name":"a","resources":{}}],"generation":2,"error":"no"}"#;
+        assert_eq!(message("error", &pod, Some("no")), format!("Pod resize error: {summary}"));
+    }
 
     #[test]
     fn each_change_of_a_resize_has_one_event() {
