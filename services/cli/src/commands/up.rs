@@ -14,6 +14,7 @@ mod demo;
 mod flags;
 mod images;
 mod layout;
+mod new_hosts;
 mod preflight;
 mod renewal;
 mod resume;
@@ -43,8 +44,8 @@ pub async fn run(up: Up) -> Result<(), CliError> {
     let _lock = preflight::lock(&layout.run())?;
     preflight::check_ports(&layout.listeners())?;
     // An existing service starts with a majority of its hosts; a new one needs all of them.
-    let is_complete = layout.host_names().all(|name| layout.is_joined(&name));
-    let spare_hosts = if is_complete { (layout.host_names().count() - 1) / 2 } else { 0 };
+    let new_hosts: Vec<String> = layout.host_names().filter(|name| !layout.is_joined(name)).collect();
+    let spare_hosts = if new_hosts.is_empty() { (layout.host_names().count() - 1) / 2 } else { 0 };
     layout.init_first_host().await?;
     layout.prepare_archive().await?;
     renewal::before_start(&layout).await;
@@ -53,17 +54,18 @@ pub async fn run(up: Up) -> Result<(), CliError> {
         biased;
         () = stop => Ok(()),
         () = renewal::run(&layout) => Ok(()),
-        failure = serve(&layout, &mut children, with_demo) => failure,
+        failure = serve(&layout, &mut children, &new_hosts, with_demo) => failure,
     };
     children.stop().await;
     result
 }
 
 /// Returns only if the service fails to start.
-async fn serve(layout: &Layout, children: &mut Children, with_demo: bool) -> Result<(), CliError> {
+async fn serve(layout: &Layout, children: &mut Children, new_hosts: &[String], with_demo: bool) -> Result<(), CliError> {
     start(layout, children).await?;
     let ca = layout.api_ca()?;
     children.during_start(wait_ready(layout, &ca)).await?;
+    children.during_start(new_hosts::wait(layout, new_hosts)).await?;
     if layout.has_taken_over() {
         profiles::trust_recovered_service(&layout.api_url(), &ca).await?;
     }

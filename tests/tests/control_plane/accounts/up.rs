@@ -13,6 +13,7 @@ use crate::service::SOON;
 #[test]
 fn up_reports_failed_starts_and_resumes_on_another_address() {
     let mut service = Service::start();
+    service.operator().run(&["get", "hosts", "host-a", "host-b", "host-c"]).ok();
     let tenant = service.tenant("first");
     run(&tenant, "cluster create demo --wait");
     let kubectl = tenant.kubectl("demo");
