@@ -279,6 +279,8 @@ fn telling(cluster: &types::Cluster) -> String {
         _ if is_restoring(cluster) => backup::activity(cluster),
         Some(_) if has_all_replicas(cluster) => "ready".to_owned(),
         Some(condition) if condition.status == "True" => "waiting for replicas".to_owned(),
+        // The endpoint learns of a resumed cluster a moment after its replicas have started.
+        Some(condition) if condition.reason == "ProbeFailed" => format!("waiting until it answers through the endpoint ({})", condition.message),
         Some(condition) => condition.message.clone(),
         None => "waiting to be scheduled".to_owned(),
     }
