@@ -78,7 +78,7 @@ pub mod shortcuts {
 
 pub use config::{Config, Limits, NodeNetwork, PublicAddress};
 pub use connection::{ClusterExecutor, InProcess, Origin, serve_connection};
-pub use host::downloads;
+pub use host::{downloads, volumes};
 pub use maintenance::{etcd_snapshot, scrape, version};
 pub use nodes::{NodeAccess, Peers};
 pub use security::{AuditLog, AuditSink, ConnectionInfo, Credentials, Security, audit_log};

@@ -9,11 +9,13 @@ use wheelhouse_apiserver::frozen::is_frozen;
 use wheelhouse_archive::{Archive, ArchiveError, Archiver, Committed, Selection, Timeline};
 use wheelhouse_base::{Clock, ClusterId, Moment, Point, Revision, Timestamp, rfc3339};
 use wheelhouse_fleet::names::CLUSTER_ADMINS_GROUP;
+use wheelhouse_kinds::core::persistentvolume::copies::{CopyId, VolumeCopy};
 use wheelhouse_kinds::fleet::{GROUP, SYSTEM_NAMESPACE};
 use wheelhouse_mvcc::Snapshot;
 use wheelhouse_runtime::budget::Account;
 use wheelhouse_store::Store;
 
+use crate::volumes::VolumeBackups;
 use crate::{NO_ARCHIVE, urgency};
 
 /// A client's clock may be ahead by this much, and "now" still means the present.
@@ -30,6 +32,7 @@ pub struct ClusterPast {
     pub archive: Option<Archive>,
     /// Pays for records that the store no longer has.
     pub transit: Account,
+    pub(crate) volumes: Arc<VolumeBackups>,
 }
 
 #[async_trait]
@@ -54,6 +57,18 @@ impl Past for ClusterPast {
     async fn replay(&self, after: Revision, until: Revision, visit: &mut Visit<'_>) -> Result<(), RecallError> {
         let Some(archive) = &self.archive else { return Ok(()) };
         archive.changes(after, until, visit).await.map_err(for_tenant)
+    }
+
+    fn has_archive(&self) -> bool {
+        self.archive.is_some()
+    }
+
+    fn copy_interval(&self) -> Option<std::time::Duration> {
+        self.volumes.interval()
+    }
+
+    async fn copy(&self, id: &CopyId) -> Result<VolumeCopy, RecallError> {
+        self.volumes.copy(id).await
     }
 }
 

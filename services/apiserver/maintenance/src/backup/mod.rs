@@ -20,6 +20,7 @@ mod source;
 mod state;
 mod stream;
 mod types;
+pub mod volumes;
 
 use std::time::Duration;
 
@@ -78,7 +79,9 @@ pub fn serve<'a>(request: Request<'a>, method: &'a Method, path: &'a str) -> Box
             ("/export", &Method::GET) => export::export(&request).await,
             ("/diff", &Method::GET) => diff::diff(&request).await,
             ("/restore", &Method::POST) => restore::restore(&request).await,
-            ("" | "/export" | "/diff" | "/restore", _) => Err(Status::method_not_allowed().into()),
+            ("/volumes", &Method::GET) => volumes::list(&request).await,
+            ("/volumes", &Method::POST) => volumes::order(&request).await,
+            ("" | "/export" | "/diff" | "/restore" | "/volumes", _) => Err(Status::method_not_allowed().into()),
             _ => Ok(Reply::UnknownPath),
         }
     };

@@ -1,9 +1,12 @@
 //! Where past states come from. The host implements it with the cluster's archive.
 
+use std::time::Duration;
+
 use async_trait::async_trait;
 use bytes::Bytes;
 use serde::Serialize;
 use wheelhouse_base::{Moment, Point, Revision, Span};
+use wheelhouse_kinds::core::persistentvolume::copies::{CopyId, VolumeCopy};
 use wheelhouse_mvcc::{KeyValue, Snapshot};
 use wheelhouse_runtime::budget::Charge;
 
@@ -20,6 +23,20 @@ pub trait Past: Send + Sync + 'static {
     /// Visits the revisions in `after + 1..=until` that the archive has, in order.
     async fn replay(&self, _after: Revision, _until: Revision, _visit: &mut Visit<'_>) -> Result<(), RecallError> {
         Ok(())
+    }
+
+    fn has_archive(&self) -> bool {
+        true
+    }
+
+    /// How often the cluster's volumes are copied.
+    fn copy_interval(&self) -> Option<Duration> {
+        None
+    }
+
+    /// A copy of a volume, if this cluster can restore it.
+    async fn copy(&self, id: &CopyId) -> Result<VolumeCopy, RecallError> {
+        Err(RecallError::Unreachable(format!("the archive has no copy {id}")))
     }
 }
 

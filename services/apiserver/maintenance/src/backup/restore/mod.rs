@@ -11,6 +11,7 @@
 mod data;
 mod object;
 mod owners;
+mod refill;
 mod rules;
 mod undo;
 mod writer;
@@ -24,6 +25,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use wheelhouse_access::Answer;
 use wheelhouse_base::{Moment, Point, Revision};
+use wheelhouse_kinds::core::persistentvolume::node_disk;
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::Snapshot;
 use wheelhouse_objects::reads::linearizable;
@@ -33,6 +35,7 @@ use super::order::{self, Stage};
 use super::selection::Selection;
 use super::state::{State, Stored};
 use super::types::Types;
+use super::volumes::VOLUMES_PREFIX;
 use crate::Reply;
 pub use rules::is_same_content;
 pub use writer::Registry;
@@ -54,6 +57,9 @@ struct Options {
     /// Delete and create an object whose immutable fields differ.
     #[serde(default)]
     replace: bool,
+    /// Give the selected claims the files of their last copies.
+    #[serde(default)]
+    volumes: bool,
     #[serde(default)]
     dry_run: bool,
 }
@@ -122,7 +128,10 @@ pub async fn restore(request: &Request<'_>) -> Answer<Reply> {
     let selection = writes.as_ref().map_or_else(|| select(&options, &Types::builtin(request.catalogue)), undo::Writes::selection)?;
     let types_now = Types::builtin(request.catalogue).with_definitions(&linearizable(request.cluster.store).await?);
     let namespaces = types_now.namespaces().map(|of| Bytes::from(of.key("", selection.namespace())));
-    let then = State::recall(request, options.at, &selection, &types_now, namespaces).await?;
+    // PersistentVolumes say which copies their claims had.
+    let volumes = Bytes::from(format!("{VOLUMES_PREFIX}{}", node_disk::volume_name("")));
+    let extra: Vec<Bytes> = namespaces.into_iter().chain([volumes]).collect();
+    let then = State::recall(request, options.at, &selection, &types_now, &extra).await?;
     selection.check(&[&then.types, &types_now])?;
     request.audit(then.point);
 
@@ -137,6 +146,8 @@ pub async fn restore(request: &Request<'_>) -> Answer<Reply> {
             undo::Plan::default()
         }
     };
+    let files = refill::Files { then: &then.snapshot, are_wanted: options.volumes, is_undo: writes.is_some() };
+    files.check(&objects)?;
     objects.extend(missing_containers(&objects, &then, &now));
     let objects = order::sort(objects);
     let mut newer = if writes.is_some() { Vec::new() } else { created_since(&selection, &types_now, &then.snapshot, &now) };
@@ -144,6 +155,7 @@ pub async fn restore(request: &Request<'_>) -> Answer<Reply> {
         request,
         undo: &undo,
         claims,
+        files,
         replace: options.replace,
         dry_run: options.dry_run,
         began: now.revision(),
@@ -211,6 +223,7 @@ struct Restorer<'a> {
     /// Empty unless one request is undone.
     undo: &'a undo::Plan,
     claims: data::Claims,
+    files: refill::Files<'a>,
     replace: bool,
     dry_run: bool,
     /// The revision before its first write.
