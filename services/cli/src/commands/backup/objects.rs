@@ -68,7 +68,7 @@ async fn send(api: &Api, args: &Restore) -> Result<Reply<RestoredObjects>, CliEr
             replace: args.replace,
             dry_run: !args.yes,
         };
-        return Ok(api.restore_objects(&args.name, &request).await?);
+        return Ok(if args.volumes { api.restore_volumes(&args.name, &request).await } else { api.restore_objects(&args.name, &request).await }?);
     };
     let Moment::Revision(revision) = args.at else {
         return Err(CliError::Failed("with --request, --at must be the revision that `wheelhouse cluster audit` shows".to_owned()));
@@ -108,6 +108,7 @@ fn command_line(args: &Restore, at: Point) -> String {
     words.extend(args.request.iter().map(|id| format!("--request {id}")));
     words.extend(args.through.map(|revision| format!("--through {revision}")));
     words.extend(args.replace.then(|| "--replace".to_owned()));
+    words.extend(args.volumes.then(|| "--volumes".to_owned()));
     words.join(" ") + " --yes"
 }
 
