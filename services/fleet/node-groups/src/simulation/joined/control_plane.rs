@@ -21,6 +21,7 @@ use wheelhouse_controllers::Controllers;
 use wheelhouse_controllers::effects::NoEffects;
 use wheelhouse_controllers::garbage_collector::GarbageCollector;
 use wheelhouse_controllers::storage::NodeDiskProvisioner;
+use wheelhouse_kinds::core::persistentvolume::copies::{CopyId, VolumeCopy};
 use wheelhouse_kinds::core::persistentvolume::node_disk::PROVISIONER;
 use wheelhouse_kinds::registry::{Profile, Registry};
 use wheelhouse_kinds::view::View;
@@ -224,5 +225,9 @@ impl Past for History {
         let Moment::Revision(revision) = moment else { unreachable!("the user names revisions") };
         let state = self.0.snapshot().at(revision).unwrap().without_history();
         Ok(Recalled { point: Point { revision, time: Timestamp::from_secs(START) }, state, charge: None })
+    }
+
+    async fn copy(&self, id: &CopyId) -> Result<VolumeCopy, RecallError> {
+        Ok(VolumeCopy::new(id.clone(), &Default::default(), Timestamp::from_secs(START)))
     }
 }

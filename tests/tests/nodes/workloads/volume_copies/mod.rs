@@ -1,0 +1,158 @@
+//! Copies of node-disk volumes, with real restic: from the setting to the rows on another node.
+
+mod databases;
+mod kills;
+mod limits;
+
+use std::fs;
+use std::process::Command;
+
+use serde_json::Value;
+use wheelhouse_tests::disaster::{burn, until_archived};
+use wheelhouse_tests::volumes::{Volumes, stateful_set};
+use wheelhouse_tests::workload::{TIMEOUT, condition};
+use wheelhouse_tests::{Request, Vm, holds, until};
+
+/// Says at each start what the volume had then.
+const TABLE: &str = "cat /data/rows > /tmp/found; touch /tmp/ready; exec sleep 100000";
+
+#[test]
+fn rows_outlive_a_mistake_and_their_node_and_a_clone_has_them() {
+    let Some(volumes) = Volumes::start() else { return };
+    let cluster = &volumes.cluster;
+    let first = cluster.add_node("vm-1");
+    cluster.create(&stateful_set("db", TABLE));
+    cluster.ready("pod/db-0");
+    write(&volumes, "one");
+
+    volumes.wheelhouse("cluster settings demo volumeBackups=1h").ok();
+    wait_for_condition(&volumes, "True");
+    let listed = volumes.wheelhouse("cluster backups demo --volumes").ok();
+    assert!(listed.lines().nth(1).unwrap().split_whitespace().take(3).eq(["default/data-db-0", "vm-1", "Copied"]), "{listed}");
+    write(&volumes, "two");
+    let copy = volumes.copy("data-db-0");
+    assert!(copy["bytes"] == 4 && copy["pauseSeconds"].as_f64().unwrap() > 0.0, "{copy}");
+    operator_reads_it_with_stock_restic(&volumes, "two\n");
+
+    write(&volumes, "mistake");
+    let restored = restore(&volumes, "which is", "two");
+    let undo = restored.split('`').nth(1).unwrap().replace("restore", "cluster restore demo");
+    replace_pod(&volumes, &format!("{undo} --yes"), "mistake");
+
+    let second = cluster.add_node("vm-2");
+    other_node_reaches_nothing(&volumes, &second, copy["id"].as_str().unwrap());
+    write(&volumes, "three");
+    volumes.copy("data-db-0");
+    drop(first);
+    cluster.run("delete node vm-1");
+    let failed = volumes.wheelhouse("cluster backup-volumes demo --wait");
+    assert!(failed.code != 0 && failed.err.contains("its node vm-1 is gone"), "{}", failed.err);
+    assert_eq!(wait_for_condition(&volumes, "False"), "claim default/data-db-0: its node vm-1 does not exist");
+    restore(&volumes, "is deleted without waiting for node vm-1", "three");
+    wait_for_condition(&volumes, "True");
+
+    clone_has_the_rows(&volumes, "three");
+    volumes.wheelhouse("cluster settings demo volumeBackups=off").ok();
+    let has_mirror =
+        || fs::read_dir(second.at("state/volumes")).unwrap().any(|entry| entry.unwrap().file_name().to_string_lossy().starts_with("mirror."));
+    until("the mirror is removed", TIMEOUT, || (!has_mirror()).then_some(()));
+}
+
+#[test]
+fn service_that_is_recovered_from_its_bucket_has_the_copies() {
+    let Some(mut volumes) = Volumes::start() else { return };
+    let first = volumes.cluster.add_node("vm-1");
+    volumes.cluster.create(&stateful_set("db", TABLE));
+    volumes.cluster.ready("pod/db-0");
+    write(&volumes, "before");
+    volumes.copy("data-db-0");
+    until_archived(&volumes.cluster.service);
+    drop(first);
+    burn(&mut volumes.cluster.service);
+
+    volumes.cluster.service.up_with(&["--recover"]);
+    until("the cluster is back", TIMEOUT, || {
+        (volumes.cluster.kubectl.run(&["delete", "node", "vm-1", "--ignore-not-found"]).code == 0).then_some(())
+    });
+    let _second = volumes.cluster.add_node("vm-2");
+    restore(&volumes, "which is", "before");
+}
+
+fn write(volumes: &Volumes, rows: &str) {
+    volumes.cluster.kubectl.run(&["exec", "db-0", "--", "sh", "-c", &format!("echo {rows} > /data/rows")]).ok();
+}
+
+/// Returns the message of `VolumesCopied`.
+fn wait_for_condition(volumes: &Volumes, status: &str) -> String {
+    until(&format!("VolumesCopied is {status}"), TIMEOUT, || {
+        let cluster = serde_json::json!({"status": volumes.wheelhouse("cluster get demo -o json").json()});
+        let copied = condition(&cluster, "VolumesCopied");
+        (copied["status"] == status).then(|| copied["message"].as_str().unwrap_or_default().to_owned())
+    })
+}
+
+/// Previews and runs the restore of the claim with its files, and returns what it printed.
+fn restore(volumes: &Volumes, previewed: &str, rows: &str) -> String {
+    let command = "cluster restore demo --at latest --namespace default --kind pvc/data-db-0 --volumes";
+    let uid = || volumes.cluster.run("get pvc/data-db-0 -o jsonpath={.metadata.uid}");
+    let (before, preview) = (uid(), volumes.wheelhouse(command).ok());
+    assert!(preview.contains(previewed) && uid() == before, "{preview}");
+    replace_pod(volumes, &format!("{command} --yes"), rows)
+}
+
+/// Runs a command that must give the database a new pod, which finds `rows` at its start.
+fn replace_pod(volumes: &Volumes, command: &str, rows: &str) -> String {
+    let old = volumes.cluster.kubectl.object(&["pod/db-0"])["metadata"]["uid"].clone();
+    let printed = volumes.wheelhouse(command).ok();
+    volumes.cluster.wait("pod/db-0", "is replaced", |pod| pod["metadata"]["uid"] != old && holds(pod, "Ready"));
+    assert_eq!(volumes.cluster.run("exec db-0 -- cat /tmp/found").trim(), rows, "{printed}");
+    printed
+}
+
+fn other_node_reaches_nothing(volumes: &Volumes, node: &Vm, copy: &str) {
+    let volume = copy.split('.').nth(1).unwrap();
+    let (admin, mut api) = (volumes.cluster.kubectl.https(), volumes.cluster.kubectl.https());
+    api.certificate = Some((node.at("state/client.pem"), node.at("state/client.pem")));
+    for path in ["copy", "restore"].iter().flat_map(|verb| ["begin", "config"].map(|rest| format!("/wheelhouse/volumes/{verb}/{volume}/{rest}"))) {
+        for method in ["GET", "POST", "DELETE"] {
+            assert_eq!([&api, &admin].map(|client| client.send(&Request::new(method, &path, "")).status), [403; 2], "{method} {path}");
+        }
+    }
+}
+
+fn operator_reads_it_with_stock_restic(volumes: &Volumes, rows: &str) {
+    let [archive, key] = ["archive", "recovery.key"].map(|name| volumes.cluster.service.data().join(name));
+    let mut list = Command::new(wheelhouse_tests::binary("wheelhouse-host"));
+    list.arg("volume-copies").arg(&archive).arg("--key").arg(key);
+    let listed = wheelhouse_tests::Ran::of_output(list.output().unwrap()).ok();
+    let copy: Value = serde_json::from_str(listed.lines().last().unwrap()).unwrap();
+    let [repository, snapshot, password] = ["repository", "snapshot", "password"].map(|field| copy[field].as_str().unwrap());
+    let mut restic = Command::new("restic");
+    restic.env("RESTIC_PASSWORD", password).arg("--repo").arg(archive.join(repository)).args([
+        "--no-lock",
+        "--no-cache",
+        "dump",
+        snapshot,
+        "/volume/rows",
+    ]);
+    assert_eq!(wheelhouse_tests::Ran::of_output(restic.output().unwrap()).ok(), rows);
+}
+
+fn clone_has_the_rows(volumes: &Volumes, rows: &str) {
+    volumes.wheelhouse("cluster create empty --from demo --set fillVolumes=false --wait=120s").ok();
+    assert_eq!(volumes.tenant.kubectl("empty").object(&["pvc/data-db-0"])["spec"]["dataSourceRef"], Value::Null);
+
+    volumes.wheelhouse("cluster create trial --from demo --wait=120s").ok();
+    write(volumes, "later");
+    volumes.copy("data-db-0");
+    volumes.wheelhouse("cluster release trial").ok();
+    let mut node = Vm::new(&volumes.cluster.lan, "vm-3");
+    fs::create_dir_all(node.at("state/images")).unwrap();
+    fs::write(node.at("state/images/busybox.tar"), wheelhouse_tests::images::busybox()).unwrap();
+    node.join(volumes.wheelhouse("node-token create trial -o json").json()["joinCommand"].as_str().unwrap(), &[]);
+    let kubectl = volumes.tenant.kubectl("trial");
+    until("the clone's database starts", TIMEOUT, || holds(&kubectl.object(&["pod/db-0"]), "Ready").then_some(()));
+    let found =
+        until("its node takes requests", TIMEOUT, || Some(kubectl.run(&["exec", "db-0", "--", "cat", "/tmp/found"])).filter(|ran| ran.code == 0));
+    assert_eq!(found.out.trim(), rows);
+}
