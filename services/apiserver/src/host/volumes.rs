@@ -11,6 +11,7 @@ use http::{Method, request};
 use http_body_util::BodyExt;
 use tokio::sync::Semaphore;
 use wheelhouse_access::User;
+use wheelhouse_client::Client;
 use wheelhouse_kinds::core::persistentvolume::copies::protocol::MAX_FILE_BYTES;
 use wheelhouse_meta::{Reason, Status};
 use wheelhouse_runtime::budget::Account;
@@ -19,7 +20,6 @@ use crate::body::ProxyBody;
 use crate::request::Answer;
 use crate::request::query::Query;
 use crate::respond::{Reply, page_not_found};
-use crate::server::ApiServer;
 use crate::transit;
 
 /// Requests of one cluster at one replica. A node sends four at once, each of about 8 MiB.
@@ -36,7 +36,8 @@ pub trait VolumeRoutes: Send + Sync + 'static {
 
 /// A request of an authenticated node.
 pub struct VolumeRequest<'a> {
-    pub server: &'a Arc<ApiServer>,
+    /// Writes to this cluster with every right.
+    pub loopback: Client,
     pub node: &'a str,
     pub method: &'a Method,
     /// Without the protocol's prefix.
@@ -50,14 +51,21 @@ pub(crate) struct Volumes {
     transfers: Semaphore,
 }
 
-impl ApiServer {
-    pub fn set_volume_routes(&self, routes: Arc<dyn VolumeRoutes>) {
-        self.host.volumes.get_or_init(|| Volumes { routes, transfers: Semaphore::new(MAX_TRANSFERS) });
+/// What a request needs of its server.
+pub(crate) struct Serving<'a> {
+    pub volumes: Option<&'a Volumes>,
+    pub transit: &'a Account,
+    pub loopback: Client,
+}
+
+impl Volumes {
+    pub fn new(routes: Arc<dyn VolumeRoutes>) -> Self {
+        Self { routes, transfers: Semaphore::new(MAX_TRANSFERS) }
     }
 }
 
 pub(crate) async fn serve(
-    server: &Arc<ApiServer>,
+    Serving { volumes, transit, loopback }: Serving<'_>,
     user: &User,
     parts: &request::Parts,
     path: &str,
@@ -67,11 +75,11 @@ pub(crate) async fn serve(
     let Some(node) = user.name.strip_prefix("system:node:").filter(|_| user.in_group("system:nodes")) else {
         return Err(Status::failure(403, Reason::Forbidden, "only nodes may transfer copies of volumes", None).into());
     };
-    let Some(volumes) = server.host.volumes.get() else { return Ok(page_not_found()) };
+    let Some(volumes) = volumes else { return Ok(page_not_found()) };
     // A request that waited would keep its part of the connection's HTTP/2 window from those that run.
     let _transfer = volumes.transfers.try_acquire().map_err(|_| Status::too_many_requests("too many transfers of volume copies", 1))?;
-    let body = if parts.method == Method::POST { read(parts, body, server.transit()).await? } else { Bytes::new() };
-    let response = volumes.routes.serve(VolumeRequest { server, node, method: &parts.method, path, query, body }).await?;
+    let body = if parts.method == Method::POST { read(parts, body, transit).await? } else { Bytes::new() };
+    let response = volumes.routes.serve(VolumeRequest { loopback, node, method: &parts.method, path, query, body }).await?;
     Ok(Reply::ok("application/octet-stream", response))
 }
 

@@ -43,8 +43,11 @@ impl VolumeBackups {
         for listing in &mut listed {
             let (repository, idle) = (archive.repository(&listing.volume, listing.created), now.since(listing.written));
             if needed.contains(&(listing.volume.clone(), listing.created)) {
-                if idle >= RENEW_AFTER.min(retention / 4) {
-                    repository.put_sealed(RENEWAL, b"").await?;
+                // A bucket that refuses to replace an object refuses to delete it too, so the pass can continue.
+                if idle >= RENEW_AFTER.min(retention / 4)
+                    && let Err(error) = repository.put_sealed(RENEWAL, b"").await
+                {
+                    tracing::debug!(repository = repository.folder(), error = error.detailed(), "failed to renew copies of a volume; retrying");
                 }
             } else if idle > retention && backups.bucket.confirms(now).await? {
                 repository.delete().await?;

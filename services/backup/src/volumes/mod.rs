@@ -52,6 +52,7 @@ const REPOSITORY_SPAN: Duration = Duration::from_secs(7 * 86_400);
 const PASSWORD: &str = "password";
 /// With a copy's number, the sealed object with its [`Manifest`].
 const MANIFEST_PREFIX: &str = "copy-";
+const USER_AGENT: &str = "wheelhouse-volume-copies";
 
 type Answer<T> = Result<T, Box<Status>>;
 
@@ -156,7 +157,7 @@ async fn read_file(request: &VolumeRequest<'_>, repository: &Repository, file: &
 }
 
 fn client(server: &Arc<ApiServer>) -> Client {
-    Client::new(Arc::new(InProcess(Arc::clone(server)))).identity(Identity::loopback()).user_agent("wheelhouse-volume-copies")
+    Client::new(Arc::new(InProcess(Arc::clone(server)))).identity(Identity::loopback()).user_agent(USER_AGENT)
 }
 
 /// Fails with a conflict if the PersistentVolume has changed since `volume` was read.

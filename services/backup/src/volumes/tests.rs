@@ -57,7 +57,8 @@ impl Cluster {
     async fn call(&self, node: &str, line: &str, body: &str) -> Result<Bytes, String> {
         let (method, path) = line.split_once(' ').unwrap();
         let (method, query, body) = (&method.parse().unwrap(), &Query::parse(""), Bytes::copy_from_slice(body.as_bytes()));
-        let served = self.backup.volumes.serve(VolumeRequest { server: &self.backup.replica.server, node, method, path, query, body }).await;
+        let served =
+            self.backup.volumes.serve(VolumeRequest { loopback: client(&self.backup.replica.server), node, method, path, query, body }).await;
         served.map_err(|status| format!("{} {}", status.code, status.message))
     }
 
@@ -198,6 +199,22 @@ async fn repository_lasts_while_a_claim_waits_for_it_and_a_whole_retention_more(
     }
     assert_eq!(cluster.backup.volumes.expire().await.unwrap().lacking, [cluster.volume()]);
     assert!(cluster.backup.volumes.copy(&first).await.unwrap_err().to_string().contains("has expired"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn bucket_that_replaces_nothing_takes_repeated_uploads_and_later_weeks() {
+    let world = World::new();
+    world.lock_bucket();
+    let cluster = Cluster::new(&world, 1, None).await;
+    cluster.copy("same").await;
+    let first = cluster.copy("same").await;
+    cluster.wait_for("db", &first).await;
+    for _ in 0..2 {
+        tokio::time::advance(4 * DAY).await;
+        assert_eq!(cluster.repositories().await, 1);
+    }
+    assert_ne!(cluster.copy("later").await.repository, first.repository);
+    assert!(world.bucket().archived_bytes(&first.cluster).await.unwrap() > 0);
 }
 
 #[tokio::test(start_paused = true)]

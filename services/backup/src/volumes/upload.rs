@@ -10,7 +10,7 @@ use wheelhouse_kinds::fleet::cluster::settings::table::VOLUME_BACKUP_QUOTA;
 use wheelhouse_meta::Status;
 
 use super::{
-    Answer, Manifest, PASSWORD, VolumeBackups, client, manifest_name, read_file, read_password, refusal, store_copies, takes_copies, unavailable,
+    Answer, Manifest, PASSWORD, USER_AGENT, VolumeBackups, manifest_name, read_file, read_password, refusal, store_copies, takes_copies, unavailable,
 };
 use crate::keys::encode;
 
@@ -99,6 +99,7 @@ impl VolumeBackups {
         }
         ticket.password = [(); 2].map(|()| uuid::Uuid::new_v4().simple().to_string()).concat();
         ticket.is_new = true;
+        archive.note_repositories().await.map_err(unavailable)?;
         archive.repository(&volume.name, created).put_sealed(PASSWORD, ticket.password.as_bytes()).await.map_err(unavailable)?;
         Ok(created)
     }
@@ -146,7 +147,7 @@ impl VolumeBackups {
             if !change(&mut volume.copies) {
                 return Ok(false);
             }
-            match store_copies(&client(request.server), &volume).await {
+            match store_copies(&request.loopback.clone().user_agent(USER_AGENT), &volume).await {
                 Ok(()) => return Ok(true),
                 Err(error) if error.is_conflict() && conflicts < MAX_CONFLICTS => conflicts += 1,
                 Err(error) => return Err(Status::service_unavailable(format!("failed to update the PersistentVolume {name}: {error}")).into()),

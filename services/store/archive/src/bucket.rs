@@ -15,7 +15,7 @@ use crate::canary::Canary;
 use crate::clock_jump::ClockJump;
 use crate::counted::{Counted, Requests};
 use crate::objects::{Objects, OpenError, Remote};
-use crate::repositories::volumes_folder;
+use crate::repositories::{volumes_folder, volumes_marker};
 use crate::{ArchiveError, Catalog, Uplink};
 
 /// The 1 is the format of the layout.
@@ -180,11 +180,11 @@ impl Bucket {
 
     /// The size of a cluster's backups, with the copies of its volumes.
     pub async fn archived_bytes(&self, cluster: &ClusterId) -> Result<u64, ArchiveError> {
-        let mut bytes = 0;
-        for folder in [cluster_folder(cluster), volumes_folder(cluster)] {
-            bytes += self.objects.list(&folder).await?.iter().map(|object| object.bytes).sum::<u64>();
+        let (mut listed, marker) = (self.objects.list(&cluster_folder(cluster)).await?, volumes_marker(cluster));
+        if listed.iter().any(|object| object.name == marker) {
+            listed.extend(self.objects.list(&volumes_folder(cluster)).await?);
         }
-        Ok(bytes)
+        Ok(listed.iter().map(|object| object.bytes).sum())
     }
 
     /// The clusters whose keys are here.

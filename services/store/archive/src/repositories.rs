@@ -3,6 +3,7 @@
 //! ```text
 //! wheelhouse/1/volumes/<cluster>/<volume>/<created>/config, keys/, data/, index/, snapshots/     restic's, encrypted by restic
 //!                                                  /wheelhouse/<name>                            ours, sealed with the cluster's archive key
+//! wheelhouse/1/cluster/<cluster>/has-volumes                                                     empty; without it, usage needs no second listing
 //! ```
 //!
 //! Nothing in a repository is ever replaced by other content or deleted alone.
@@ -15,7 +16,7 @@ use bytes::Bytes;
 use wheelhouse_base::{ClusterId, Timestamp};
 use wheelhouse_pki::sha256_hex;
 
-use crate::bucket::ROOT;
+use crate::bucket::{ROOT, cluster_folder};
 use crate::{Archive, ArchiveError};
 
 /// The folder of a repository that holds sealed objects. restic ignores it.
@@ -81,6 +82,11 @@ impl Archive {
         Repository { archive: self.clone(), folder: format!("{}/{volume}/{created}", volumes_folder(&self.cluster)) }
     }
 
+    /// Makes the cluster's repositories count as its usage. Call it before the first one is written.
+    pub async fn note_repositories(&self) -> Result<(), ArchiveError> {
+        self.put_again(&volumes_marker(&self.cluster), Bytes::new()).await
+    }
+
     /// All repositories of the cluster, from one listing.
     pub async fn repositories(&self) -> Result<Vec<RepositoryListing>, ArchiveError> {
         let folder = volumes_folder(&self.cluster);
@@ -100,6 +106,12 @@ impl Archive {
             found.into_values().collect()
         };
         Ok(self.compute(group).await)
+    }
+
+    /// Writes an object that may exist with this body already. A bucket with a lock refuses to replace it.
+    async fn put_again(&self, name: &str, body: Bytes) -> Result<(), ArchiveError> {
+        let Err(error) = self.bucket.objects.put(name, body.clone()).await else { return Ok(()) };
+        if self.bucket.objects.get(name).await.is_ok_and(|existing| existing == Some(body)) { Ok(()) } else { Err(error) }
     }
 }
 
@@ -122,7 +134,7 @@ impl Repository {
         // A cluster sends one large file at a time, and takes turns with the others.
         let uplink = bucket.uplink.for_tenant(cluster.as_str());
         let _turn = uplink.send(body.len()).await;
-        bucket.objects.put(&self.path(file), body).await.map(|()| true)
+        self.archive.put_again(&self.path(file), body).await.map(|()| true)
     }
 
     pub async fn get(&self, file: &ResticFile, range: Option<Range<u64>>) -> Result<Option<Bytes>, ArchiveError> {
@@ -172,6 +184,10 @@ pub(crate) fn volumes_folder(cluster: &ClusterId) -> String {
     format!("{ROOT}/volumes/{cluster}")
 }
 
+pub(crate) fn volumes_marker(cluster: &ClusterId) -> String {
+    format!("{}/has-volumes", cluster_folder(cluster))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -187,6 +203,7 @@ mod tests {
         let bucket = Bucket::open(folder.path().to_str().unwrap()).unwrap();
         let archive = Archive::new(bucket.clone(), ClusterId::system(), &[[1; 32]]);
         let repository = archive.repository("pvc-a", 7);
+        archive.note_repositories().await.unwrap();
         for file in [ResticFile::config(), file("data", "rows")] {
             for (body, is_taken) in [("rows", true), ("other", false), ("rows", true)] {
                 assert_eq!(repository.put(&file, body.into()).await.unwrap(), is_taken, "{file} {body}");
