@@ -1,9 +1,11 @@
 //! Copies of a cluster's node-disk volumes.
 
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
-/// The claims that are bound to node-disk volumes, with their last copies.
+use crate::RestoreObjectsRequest;
+
+/// The claims that are bound to node-disk volumes, with their last copies, and those that wait for the files of a copy.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
@@ -24,10 +26,13 @@ pub struct ClaimBackup {
     pub namespace: String,
     /// The claim's name.
     pub claim: String,
-    /// The name of its PersistentVolume.
+    /// The name of its PersistentVolume. Empty during a restore.
     pub volume: String,
-    /// The node that has the volume.
+    /// The node that has the volume. Empty while a restore waits for the scheduler.
     pub node: String,
+    /// The claim waits for the files of a copy.
+    #[serde(default)]
+    pub restoring: bool,
     /// A copy is ordered, and that node does not exist or has stopped reporting.
     pub node_lost: bool,
     /// The claim is ephemeral or has opted out, and gets no copies.
@@ -44,7 +49,7 @@ pub struct ClaimBackup {
     /// Why that order failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
-    /// Why the volume lacks a copy that it should have.
+    /// Why the volume lacks a copy that it should have, or what holds up its restore.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
 }
@@ -76,6 +81,55 @@ pub struct CopyVolumesRequest {
     pub claim: Option<String>,
 }
 
+/// Selects a claim.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema, IntoParams)]
+#[serde(default)]
+#[into_params(parameter_in = Query)]
+#[non_exhaustive]
+pub struct ClaimQuery {
+    /// As `NAMESPACE/NAME`. The claim may have been deleted.
+    #[param(required = true)]
+    pub claim: String,
+}
+
+/// The copies of one claim.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct VolumeCopies {
+    /// The latest 200, newest first.
+    pub items: Vec<VolumeCopy>,
+}
+
+/// Objects to put back. The claims among them get the files of their copies, and their pods are deleted.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct RestoreVolumesRequest {
+    /// A time in RFC 3339, a revision, or `latest`.
+    pub at: String,
+    /// Selects the objects of one namespace. Required without `kinds`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub namespace: Option<String>,
+    /// Selects kinds, such as `pvc`, or one object, as `pvc/data`. Defaults to all kinds.
+    #[serde(default)]
+    pub kinds: Vec<String>,
+    /// The `id` of a copy of the one selected claim. Defaults to each claim's last copy before `at`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub copy: Option<String>,
+    /// Deletes and creates objects whose immutable fields differ.
+    #[serde(default)]
+    pub replace: bool,
+    /// Reports what would happen and changes nothing.
+    #[serde(default)]
+    pub dry_run: bool,
+}
+
+impl RestoreVolumesRequest {
+    pub fn new(RestoreObjectsRequest { at, namespace, kinds, replace, dry_run }: RestoreObjectsRequest, copy: Option<String>) -> Self {
+        Self { at, namespace, kinds, copy, replace, dry_run }
+    }
+}
+
 impl ClaimBackup {
     /// `namespace/claim`
     pub fn name(&self) -> String {
@@ -85,6 +139,7 @@ impl ClaimBackup {
     /// A word for the claim's state.
     pub fn state(&self) -> &'static str {
         match self {
+            Self { restoring: true, .. } => "Restoring",
             Self { excluded: true, .. } => "Excluded",
             Self { problem: Some(_), .. } => "Behind",
             _ if self.ended < self.ordered => "Copying",

@@ -6,10 +6,10 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use wheelhouse_apiserver::backup::{BackupStatus, Past, RecallError, Recalled, Visit};
 use wheelhouse_apiserver::frozen::is_frozen;
+use wheelhouse_apiserver::volume_copies::Copies;
 use wheelhouse_archive::{Archive, ArchiveError, Archiver, Committed, Selection, Timeline};
 use wheelhouse_base::{Clock, ClusterId, Moment, Point, Revision, Timestamp, rfc3339};
 use wheelhouse_fleet::names::CLUSTER_ADMINS_GROUP;
-use wheelhouse_kinds::core::persistentvolume::copies::{CopyId, VolumeCopy};
 use wheelhouse_kinds::fleet::{GROUP, SYSTEM_NAMESPACE};
 use wheelhouse_mvcc::Snapshot;
 use wheelhouse_runtime::budget::Account;
@@ -59,16 +59,8 @@ impl Past for ClusterPast {
         archive.changes(after, until, visit).await.map_err(for_tenant)
     }
 
-    fn has_archive(&self) -> bool {
-        self.archive.is_some()
-    }
-
-    fn copy_interval(&self) -> Option<std::time::Duration> {
-        self.volumes.interval()
-    }
-
-    async fn copy(&self, id: &CopyId) -> Result<VolumeCopy, RecallError> {
-        self.volumes.copy(id).await
+    fn copies(&self) -> Option<&dyn Copies> {
+        self.archive.as_ref().map(|_| &*self.volumes as &dyn Copies)
     }
 }
 

@@ -110,6 +110,8 @@ pub(crate) fn all() -> Vec<Route> {
             .needs(Cluster(Viewer)),
         post("/v1/clusters/{name}/backup/volumes", 202, volumes::copy).named("copyVolumes", "Copy one volume or all of them now")
             .creates_nothing().needs(Cluster(Admin)),
+        get("/v1/clusters/{name}/backup/volume-copies", volumes::history).named("listVolumeCopies", "List the copies of one claim")
+            .needs(Cluster(Admin)),
         post("/v1/clusters/{name}/backup/restore-volumes", 200, volumes::restore).named("restoreVolumes", "Restore objects with their claims' files")
             .response::<RestoredObjects>().creates_nothing().needs(Cluster(Admin)),
         post("/v1/clusters/{name}/restore", 202, restore::post).named("restoreCluster", "Restore a cluster in place").needs(Cluster(Admin)),

@@ -5,15 +5,16 @@ use std::sync::Arc;
 use bytes::Bytes;
 use serde_json::Value;
 use wheelhouse_apiserver::backup::RecallError;
-use wheelhouse_apiserver::backup::volumes::{self, CLAIMS_PREFIX};
 use wheelhouse_apiserver::stored::Meta;
+use wheelhouse_apiserver::volume_copies::waiting::SELECTED_NODE;
+use wheelhouse_apiserver::volume_copies::{self as volumes, CLAIMS_PREFIX};
 use wheelhouse_apiserver::volumes::VolumeRequest;
 use wheelhouse_archive::{Archive, Repository, ResticFile};
 use wheelhouse_base::ClusterId;
 use wheelhouse_fleet::effects::unwrap_bundle;
 use wheelhouse_fleet::names::bundle_name;
+use wheelhouse_kinds::core::persistentvolume::copies::CopyId;
 use wheelhouse_kinds::core::persistentvolume::copies::protocol::{Listed, Source};
-use wheelhouse_kinds::core::persistentvolume::copies::{CopyId, VolumeCopy};
 use wheelhouse_kinds::core::persistentvolume::node_disk::claim_uid;
 use wheelhouse_kinds::core::persistentvolumeclaim::backup::volume_name;
 use wheelhouse_kinds::fleet::SYSTEM_NAMESPACE;
@@ -27,21 +28,15 @@ use crate::NO_ARCHIVE;
 use crate::keys::{self, FOUNDED, Founded, encode};
 use crate::past::for_tenant;
 
-const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
 /// Copies whose manifests a replica remembers. A restore makes a request for each 8 MiB.
 const MAX_OPENED: usize = 8;
 
 pub(super) struct Opened {
     repository: Repository,
-    manifest: Manifest,
+    pub manifest: Manifest,
 }
 
 impl VolumeBackups {
-    /// A copy that this cluster may read, as the bucket has it now.
-    pub(crate) async fn copy(&self, id: &CopyId) -> Result<VolumeCopy, RecallError> {
-        Ok(self.open(id).await?.manifest.copy.clone())
-    }
-
     pub(super) async fn download(&self, request: &VolumeRequest<'_>, volume: &str, path: &str) -> Answer<Bytes> {
         let claim = self.waiting_claim(request.node, volume).await?;
         let id = CopyId::source_of(&claim).ok_or_else(|| refusal("the claim's dataSourceRef is not the name of a copy"))?;
@@ -87,7 +82,8 @@ impl VolumeBackups {
         claim.filter(waits).ok_or_else(|| refusal(format!("no claim waits for the volume {volume} on node {node}")))
     }
 
-    async fn open(&self, id: &CopyId) -> Result<Arc<Opened>, RecallError> {
+    /// A copy that this cluster may read, as the bucket has it now.
+    pub(super) async fn open(&self, id: &CopyId) -> Result<Arc<Opened>, RecallError> {
         let gone = || RecallError::Unreachable(format!("the copy {id} has expired, or the archive has lost it"));
         let is_own = id.cluster == self.orders.borrow().cluster_id;
         let own = self.archive.clone().ok_or_else(|| RecallError::Unreachable(NO_ARCHIVE.to_owned()))?;

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use wheelhouse_apiserver::backup::volumes::{self, CLAIMS_PREFIX};
+use wheelhouse_apiserver::volume_copies::{self as volumes, CLAIMS_PREFIX, Copies};
 use wheelhouse_archive::{ArchiveError, RepositoryListing, shortened};
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::core::persistentvolume::copies::{CopyId, Mode, Volume};

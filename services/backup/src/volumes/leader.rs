@@ -1,13 +1,13 @@
 //! Orders the copies that are due, wakes their nodes, and says whether all volumes have theirs.
 //!
-//! A cluster that has never had a copy costs one watch. Nothing here wakes it.
+//! It also deletes the pods on lost nodes that hold up a restore. A cluster that has never had a copy costs one watch. Nothing here wakes it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde_json::{Map, Value, json};
 use tokio::time::{Instant, sleep, sleep_until};
-use wheelhouse_apiserver::backup::volumes::{self, NODES_PREFIX, VOLUMES_PREFIX};
+use wheelhouse_apiserver::volume_copies::{self as volumes, Copies, NODES_PREFIX, VOLUMES_PREFIX, waiting};
 use wheelhouse_archive::shortened;
 use wheelhouse_base::Timestamp;
 use wheelhouse_client::{Client, PatchKind};
@@ -15,6 +15,7 @@ use wheelhouse_kinds::core::persistentvolume::copies::protocol::ORDER_PREFIX;
 use wheelhouse_kinds::core::persistentvolume::copies::{Mode, STATE_ANNOTATION, Volume};
 use wheelhouse_kinds::core::persistentvolume::node_disk;
 use wheelhouse_kinds::fleet::conditions::{Reading, VOLUMES_COPIED, reason};
+use wheelhouse_kinds::plan::DeleteOptions;
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::{KeyRange, Snapshot, Txn};
 use wheelhouse_runtime::metrics::Gauge;
@@ -50,6 +51,8 @@ pub(super) struct Pass {
     pub due: Vec<Volume>,
     /// By node, the annotations to set or remove.
     pub nodes: BTreeMap<String, Map<String, Value>>,
+    /// Pods on lost nodes that hold up a restore.
+    pub stranded: Vec<Value>,
     /// One for each volume that has a problem.
     pub problems: Vec<String>,
     pub without_copy: usize,
@@ -207,6 +210,11 @@ impl Pass {
             pass.ticks |= !changes.is_empty();
             pass.nodes.extend((!changes.is_empty()).then_some((name, changes)));
         }
+        for claim in waiting::all(state) {
+            // Neither the deletion of a pod nor the loss of a node changes a PersistentVolume.
+            pass.ticks = true;
+            pass.stranded.extend(claim.stranded_pods(state).cloned());
+        }
         pass
     }
 
@@ -216,6 +224,12 @@ impl Pass {
         for volume in &self.due {
             if let Some(error) = store_copies(client, volume).await.err().filter(is_refusal) {
                 self.problems.push(format!("claim {}/{}: failed to order a copy on its PersistentVolume: {error}", volume.namespace, volume.claim));
+            }
+        }
+        for pod in &self.stranded {
+            let options = DeleteOptions { uid: Some(pod.uid().to_owned()), grace_period_seconds: Some(0), ..DeleteOptions::default() };
+            if let Some(error) = client.api("", "v1", "pods", pod.namespace()).delete(pod.name(), &options).await.err().filter(is_refusal) {
+                self.problems.push(format!("failed to delete pod {}/{}, which holds up a restore: {error}", pod.namespace(), pod.name()));
             }
         }
         for (node, annotations) in &self.nodes {

@@ -4,6 +4,7 @@
 //! leader.rs    orders copies, wakes the nodes, and reports the condition      expiry.rs   deletes repositories that nothing needs
 //! upload.rs    any replica takes a node's files, and writes a manifest        quota.rs    counts what the cluster stores
 //! download.rs  any replica serves one copy to the node of a waiting claim     locate.rs   tells an operator how to read a copy
+//! history.rs   finds a copy, and lists those of a claim
 //! ```
 //!
 //! A volume gets a new restic repository each week, with a random password that is sealed next to it. Nothing is pruned, so no host runs restic
@@ -12,6 +13,7 @@
 
 mod download;
 mod expiry;
+mod history;
 mod leader;
 pub mod locate;
 mod quota;
@@ -36,7 +38,6 @@ use wheelhouse_kinds::core::persistentvolume::copies::protocol::MAX_FILE_BYTES;
 use wheelhouse_kinds::core::persistentvolume::copies::{Volume, VolumeCopy};
 use wheelhouse_kinds::core::persistentvolume::node_disk::is_volume_name;
 use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
-use wheelhouse_kinds::fleet::cluster::settings::table::VOLUME_BACKUPS;
 use wheelhouse_kinds::fleet::control_plane_replica::ReplicaSpec;
 use wheelhouse_meta::{Reason, Status};
 use wheelhouse_mvcc::Snapshot;
@@ -92,10 +93,6 @@ impl VolumeBackups {
             usage: quota::Usage::default(),
             opened: Mutex::default(),
         })
-    }
-
-    pub(crate) fn interval(&self) -> Option<Duration> {
-        self.settings.borrow().read(&VOLUME_BACKUPS)
     }
 
     fn archive(&self) -> Answer<&Archive> {

@@ -6,8 +6,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use serde_json::{Value, json};
 use tokio::sync::watch;
-use wheelhouse_apiserver::backup::volumes;
 use wheelhouse_apiserver::parsers::query::Query;
+use wheelhouse_apiserver::volume_copies::{self as volumes, Copies};
 use wheelhouse_apiserver::volumes::{VolumeRequest, VolumeRoutes};
 use wheelhouse_base::{ClusterId, Moment, Point};
 use wheelhouse_fleet::names::{BUNDLE_KEY, bundle_name};
@@ -161,10 +161,10 @@ async fn clone_reads_its_sources_copies_up_to_its_moment_and_no_other_cluster_re
     let clone = Cluster::new(&world, 2, Some(Origin::clone_of(first.cluster.clone(), Moment::Latest))).await;
     let founded = Founded { from: Point { revision, ..Point::default() }, revision: 0, time: None };
     clone.group.commit(Txn::default().put(FOUNDED, keys::encode(&founded))).await;
-    assert_eq!(clone.backup.volumes.copy(&first).await.unwrap().id, first);
-    assert!(clone.backup.volumes.copy(&later).await.unwrap_err().to_string().contains("newer than the moment"));
+    assert_eq!(clone.backup.volumes.find(&first).await.unwrap().0.id, first);
+    assert!(clone.backup.volumes.find(&later).await.unwrap_err().to_string().contains("newer than the moment"));
     let stranger = Cluster::new(&world, 3, None).await;
-    assert!(stranger.backup.volumes.copy(&first).await.unwrap_err().to_string().contains("belongs to another cluster"));
+    assert!(stranger.backup.volumes.find(&first).await.unwrap_err().to_string().contains("belongs to another cluster"));
 }
 
 #[tokio::test(start_paused = true)]
@@ -198,7 +198,7 @@ async fn repository_lasts_while_a_claim_waits_for_it_and_a_whole_retention_more(
         assert_eq!(cluster.repositories().await, left, "after {days} more days");
     }
     assert_eq!(cluster.backup.volumes.expire().await.unwrap().lacking, [cluster.volume()]);
-    assert!(cluster.backup.volumes.copy(&first).await.unwrap_err().to_string().contains("has expired"));
+    assert!(cluster.backup.volumes.find(&first).await.unwrap_err().to_string().contains("has expired"));
 }
 
 #[tokio::test(start_paused = true)]
@@ -232,4 +232,33 @@ async fn node_is_woken_once_its_order_is_stored_and_released_when_copies_stop() 
     cluster.group.put("core/nodes/a", &json!({"metadata": {"name": "a", "annotations": {&key: "2"}}})).await;
     assert_eq!((plan(Some(DAY)).health(), plan(Some(DAY)).nodes.len()), (Health::Copied, 0));
     assert_eq!(json!(plan(None).nodes), json!({"a": {&key: null}}));
+}
+
+#[tokio::test(start_paused = true)]
+async fn copies_of_a_claim_are_listed_newest_first_across_repositories() {
+    let cluster = Cluster::new(&World::new(), 1, None).await;
+    let (first, second) = (cluster.copy("first").await, cluster.copy("second").await);
+    tokio::time::advance(8 * DAY).await;
+    let third = cluster.copy("third").await;
+    let listed = cluster.backup.volumes.of_claim("db", "data").await.unwrap();
+    assert_eq!(Vec::from_iter(listed.into_iter().map(|copy| copy.id)), [third, second, first.clone()]);
+    assert_eq!(cluster.backup.volumes.of_claim("other", "data").await.unwrap(), []);
+    assert_eq!(cluster.backup.volumes.find(&first).await.unwrap().1, "db/data");
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_deleted_pod_of_a_waiting_claim_on_a_lost_node_is_stranded() {
+    let world = World::new();
+    let cluster = Cluster::new(&world, 1, None).await;
+    cluster.wait_for("db", &cluster.copy("first").await).await;
+    for (name, claim, is_deleted) in [("stuck", "new", true), ("running", "new", false), ("of-another-claim", "data", true)] {
+        let metadata = json!({"namespace": "db", "name": name, "deletionTimestamp": is_deleted.then_some("2027-01-01T00:00:00Z")});
+        let spec = json!({"nodeName": "a", "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": claim}}]});
+        cluster.group.put(&format!("core/pods/db/{name}"), &json!({"metadata": metadata, "spec": spec})).await;
+    }
+    let plan = || Pass::plan(&cluster.group.store.snapshot(), None, world.clock.now());
+    assert!(plan().ticks && plan().stranded.is_empty());
+    let silent = json!({"metadata": {"name": "a"}, "status": {"conditions": [{"type": "Ready", "status": "Unknown"}]}});
+    cluster.group.put("core/nodes/a", &silent).await;
+    assert_eq!(Vec::from_iter(plan().stranded.iter().map(|pod| pod["metadata"]["name"].clone())), ["stuck"]);
 }

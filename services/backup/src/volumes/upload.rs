@@ -1,7 +1,7 @@
 //! Takes a copy from the node of its volume, while an order is open.
 
 use bytes::Bytes;
-use wheelhouse_apiserver::backup::volumes;
+use wheelhouse_apiserver::volume_copies as volumes;
 use wheelhouse_apiserver::volumes::VolumeRequest;
 use wheelhouse_archive::{ArchiveError, Repository, ResticFile};
 use wheelhouse_kinds::core::persistentvolume::copies::protocol::{Done, Listed, Report, Ticket};

@@ -155,7 +155,7 @@ impl Planner<'_> {
     fn ask_restore(&mut self, claim: &PersistentVolumeClaim, node: &str) {
         self.asks_restore = true;
         let (kind, reason, message) = match self.restore {
-            None => (EventType::Normal, "Restoring", format!("Waiting for node {node} to restore the copy. Agents up to 0.4.0 cannot do that")),
+            None => (EventType::Normal, "Restoring", format!("Asked node {node} to restore the copy")),
             Some(Some(error)) => (EventType::Warning, "ProvisioningFailed", format!("failed to restore the copy on node {node}: {error}")),
             Some(None) => return,
         };

@@ -68,7 +68,7 @@ fn view(cluster: &PublicCluster, status: &Result<BackupStatus, Problem>, copies:
                     Err(problem) => (unread_in(cluster.state, problem)),
                 }
             }))
-            (titled("volumes", "Copies of volumes", volumes::view(cluster, copies)))
+            (titled("volumes", "Copies of volumes", volumes::view(cluster, copies, token.is_some())))
         }
         div.figures {
             @for (path, title, description) in ACTIONS.into_iter().filter(|_| token.is_some()) {

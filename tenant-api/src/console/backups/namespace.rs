@@ -8,6 +8,7 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_base::Point;
 use wheelhouse_kinds::fleet::Cluster;
+use wheelhouse_tenant_types::RestoreVolumesRequest;
 
 use super::moment::{Choice, Picker};
 use super::{form_page, point};
@@ -32,6 +33,10 @@ pub struct Fields {
     at: String,
     replace: bool,
     volumes: bool,
+    /// Narrows the restore to one claim.
+    claim: String,
+    /// Only the page with a claim's copies sets it.
+    copy: String,
     /// Only the form below a preview sets it.
     apply: bool,
     #[serde(flatten)]
@@ -81,8 +86,18 @@ async fn run(app: &App, caller: &Caller, cluster: &Cluster, fields: &Fields) -> 
         return Err(Problem::invalid("namespace", "must not be empty"));
     }
     let at = fields.choice.required("at", &fields.at, app.clock.now())?.to_string();
-    let request = RestoreObjects { at, namespace: Some(namespace.to_owned()), kinds: Vec::new(), replace: fields.replace, dry_run: !fields.apply };
-    let relayed = if fields.volumes { volumes::put_back(app, caller, cluster, request).await } else { put_back(app, caller, cluster, request).await };
+    let claim = fields.claim.trim();
+    // A comma would select further kinds.
+    if claim.contains([',', '/']) {
+        return Err(Problem::invalid("claim", "must be the name of one claim, without its namespace"));
+    }
+    let kinds = Vec::from_iter((!claim.is_empty()).then(|| format!("pvc/{claim}")));
+    let request = RestoreObjects { at, namespace: Some(namespace.to_owned()), kinds, replace: fields.replace, dry_run: !fields.apply };
+    let relayed = if fields.volumes {
+        volumes::put_back(app, caller, cluster, RestoreVolumesRequest::new(request, Some(fields.copy.clone()).filter(|copy| !copy.is_empty()))).await
+    } else {
+        put_back(app, caller, cluster, request).await
+    };
     let mut report: Report = relayed?.json().await?;
     if report.dry_run {
         // The preview is still of use if the diff is too large.
@@ -100,6 +115,8 @@ fn selection(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fie
     let hint = "It may have been deleted.";
     let namespace =
         Field { name: "namespace", label: "Namespace", value: &fields.namespace, hint, required: true, max: Some(63), ..Field::default() };
+    let hint = "Leave it empty to restore all objects of the namespace.";
+    let claim = Field { name: "claim", label: "Only this claim", value: &fields.claim, hint, max: Some(253), ..Field::default() };
     let options = [("false", "Leave them as they are"), ("true", "Delete and create them")];
     let files = [("false", "Keep the present files"), ("true", "Take those of the last copies, and restart the pods")];
     html! {
@@ -107,11 +124,12 @@ fn selection(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fie
             h2 { "Restore a namespace" }
             p { "Its objects return to the moment that you choose. Objects created since then are kept." }
             (hidden(token))
-            (trouble(problem, &["namespace", "at"]))
+            (trouble(problem, &["namespace", "at", "claim"]))
             (field(&namespace, problem))
             (picker.view("at", &fields.at, &fields.choice, problem))
             (choice("replace", "Objects whose immutable fields differ", &options, &fields.replace.to_string(), problem))
             (choice("volumes", "Files of volumes", &files, &fields.volumes.to_string(), problem))
+            (field(&claim, problem))
             div.buttons { button.primary type="submit" { "Preview" } a.button href={ "/clusters/" (cluster.name) "/backups" } { "Cancel" } }
         }
     }
@@ -148,6 +166,8 @@ fn outcome(token: &str, cluster: &PublicCluster, fields: &Fields, report: &Repor
                     input type="hidden" name="at" value=(report.at.revision);
                     input type="hidden" name="replace" value=(fields.replace);
                     input type="hidden" name="volumes" value=(fields.volumes);
+                    input type="hidden" name="claim" value=(fields.claim);
+                    input type="hidden" name="copy" value=(fields.copy);
                     input type="hidden" name="apply" value="true";
                     div.buttons { button.danger type="submit" { "Restore " (count(changed, "object")) } a.button href=(back) { "Cancel" } }
                 }

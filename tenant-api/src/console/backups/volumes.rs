@@ -1,14 +1,17 @@
-//! The table of a cluster's volumes with their last copies, and the button that copies them now.
+//! The table of a cluster's volumes with their last copies, the button that copies them now, and the page with the copies of one claim.
 
-use axum::extract::Path;
-use axum::response::Redirect;
+use axum::extract::{Path, Query};
+use axum::response::{Redirect, Response};
 use maud::{Markup, html};
-use wheelhouse_tenant_types::{ClaimBackup, CopyVolumesRequest, VolumeBackups};
+use wheelhouse_meta::duration::human_duration;
+use wheelhouse_meta::uri::escape;
+use wheelhouse_tenant_types::{ClaimBackup, ClaimQuery, CopyVolumesRequest, VolumeBackups, VolumeCopy};
 
 use crate::clusters::backups::volumes;
 use crate::clusters::{PublicCluster, find};
 use crate::console::form::Submitted;
-use crate::console::parts::{data_table, empty, hidden, prose, shortened, time, unread_in};
+use crate::console::frame::ClusterPage;
+use crate::console::parts::{choice, data_table, empty, hidden, prose, shortened, time, unread_in};
 use crate::console::session::Session;
 use crate::console::sign_in::Nothing;
 use crate::problem::Problem;
@@ -23,7 +26,35 @@ pub async fn copy(Path(name): Path<String>, form: Submitted<Session, Nothing>) -
     Ok(Redirect::to(&format!("/clusters/{}/backups?done=copying", cluster.name())))
 }
 
-pub fn view(cluster: &PublicCluster, status: &Result<VolumeBackups, Problem>) -> Markup {
+pub async fn history(session: Session, Path(name): Path<String>, Query(query): Query<ClaimQuery>) -> Result<Response, Problem> {
+    let page = ClusterPage::find(&session, &name).await?;
+    let copies = volumes::copies_of(&session.app, &session.caller, &page.stored, &query.claim).await?;
+    Ok(page.show("/backups", None, choose(&page.account.token, &page.cluster, &query.claim, &copies.items)))
+}
+
+/// Leads to the preview of a restore of one copy.
+fn choose(token: &str, cluster: &PublicCluster, claim: &str, copies: &[VolumeCopy]) -> Markup {
+    if copies.is_empty() {
+        return empty("No copies", html! { p { "The archive has no copy of the claim " code { (shortened(claim)) } "." } });
+    }
+    let (namespace, name) = claim.split_once('/').unwrap_or_default();
+    let labels: Vec<String> = copies.iter().map(|copy| format!("{}, size {}", copy.time, copy.size())).collect();
+    let options: Vec<(&str, &str)> = copies.iter().zip(&labels).map(|(copy, label)| (copy.id.as_str(), label.as_str())).collect();
+    html! {
+        form.card.form method="post" action={ "/clusters/" (cluster.name) "/restore-namespace" } {
+            h2 { "Restore the files of " (shortened(claim)) }
+            p { "The claim gets the files of the copy that you choose, and its pods restart. You see a preview first." }
+            (hidden(token))
+            @for (field, value) in [("namespace", namespace), ("claim", name), ("at", "latest"), ("volumes", "true")] {
+                input type="hidden" name=(field) value=(value);
+            }
+            (choice("copy", "Copy", &options, "", None))
+            div.buttons { button.primary type="submit" { "Preview" } a.button href={ "/clusters/" (cluster.name) "/backups" } { "Cancel" } }
+        }
+    }
+}
+
+pub fn view(cluster: &PublicCluster, status: &Result<VolumeBackups, Problem>, is_admin: bool) -> Markup {
     let status = match status {
         Ok(status) if status.items.is_empty() => {
             return empty("No volumes", html! { p { "Claims of the class node-disk appear here once they are bound." } });
@@ -34,9 +65,11 @@ pub fn view(cluster: &PublicCluster, status: &Result<VolumeBackups, Problem>) ->
     let mut claims: Vec<&ClaimBackup> = status.items.iter().collect();
     claims.sort_by_key(|claim| claim.problem.is_none());
     html! {
-        (data_table("Table of volumes", &["Claim", "State", "Last copy", "Size", "Pause"], html! { @for claim in claims.iter().take(MAX_ROWS) { (row(claim)) } }))
+        (data_table("Table of volumes", &["Claim", "State", "Last copy", "Size", "Pause"], html! { @for claim in claims.iter().take(MAX_ROWS) { (row(cluster, claim, is_admin)) } }))
         @if claims.len() > MAX_ROWS { p.hint.footnote { (claims.len() - MAX_ROWS) " more are not shown." } }
-        @if status.interval_seconds.is_none() {
+        @if let Some(seconds) = status.interval_seconds {
+            p.hint.footnote { "Volumes are copied every " (human_duration(i64::try_from(seconds).unwrap_or(i64::MAX))) "." }
+        } @else {
             p.hint.footnote { "Volumes are copied only on request. For regular copies, set " code { "volumeBackups" } " under Settings." }
         }
     }
@@ -52,17 +85,24 @@ pub fn button(cluster: &PublicCluster, token: &str) -> Markup {
     }
 }
 
-fn row(claim: &ClaimBackup) -> Markup {
+fn row(cluster: &PublicCluster, claim: &ClaimBackup, is_admin: bool) -> Markup {
     let class = match claim.state() {
         "Copied" => "good",
         "Behind" => "bad",
-        "Copying" => "busy",
+        "Copying" | "Restoring" => "busy",
         _ => "off",
     };
     let copy = claim.last_copy.as_ref();
     html! {
         tr {
-            th scope="row" { (shortened(&claim.name())) @if let Some(problem) = &claim.problem { p.hint { (prose(problem)) } } }
+            th scope="row" {
+                @if is_admin {
+                    a href={ "/clusters/" (cluster.name) "/volume-copies?claim=" (escape(&claim.name())) } { (shortened(&claim.name())) }
+                } @else {
+                    (shortened(&claim.name()))
+                }
+                @if let Some(problem) = &claim.problem { p.hint { (prose(problem)) } }
+            }
             td.state { span.pill.(class) { (claim.state().replace("NotCopied", "Not copied")) } }
             td data-label="Last copy" { (time(copy.map_or("", |copy| &copy.time))) }
             td data-label="Size" { (copy.map_or_else(|| "–".to_owned(), |copy| copy.size())) }
@@ -78,6 +118,14 @@ mod tests {
     use super::*;
 
     #[test]
+    fn chosen_copy_leads_to_a_preview_of_its_claim_alone() {
+        let copy = json!({"id": "a.b", "time": "2027-01-02T03:04:05Z", "bytes": 2048, "uploadedBytes": 1, "pauseSeconds": 0.25});
+        let page = choose("t", &PublicCluster::default(), "db/<data>", &[serde_json::from_value(copy).unwrap()]).into_string();
+        let parts = [r#"name="namespace" value="db""#, r#"name="claim" value="&lt;data&gt;""#, r#"value="a.b">2027-01-02T03:04:05Z, size 2.0Ki"#];
+        assert!(parts.iter().all(|part| page.contains(part)) && !page.contains("apply") && !page.contains("<data>"), "{page}");
+    }
+
+    #[test]
     fn claim_with_a_problem_comes_first_and_its_message_stays_text() {
         let claim = |name: &str, problem: Option<&str>| {
             let copy = json!({"id": "a", "time": "2027-01-02T03:04:05Z", "bytes": 3 << 29, "uploadedBytes": 1, "pauseSeconds": 0.25});
@@ -85,8 +133,11 @@ mod tests {
                 "lastCopy": copy, "problem": problem})
         };
         let status = serde_json::from_value(json!({"items": [claim("fine", None), claim("late", Some("<b> failed"))]})).unwrap();
-        let page = view(&PublicCluster::default(), &Ok(status)).into_string();
+        let page = view(&PublicCluster::default(), &Ok(status), true).into_string();
         assert!(page.find("db/late") < page.find("db/fine") && page.contains("&lt;b&gt; failed"), "{page}");
-        assert!(["1.5Gi", "0.25 s", "2 Jan 2027, 03:04", "only on request"].iter().all(|text| page.contains(text)), "{page}");
+        assert!(
+            ["1.5Gi", "0.25 s", "2 Jan 2027, 03:04", "only on request", "volume-copies?claim=db%2Flate"].iter().all(|text| page.contains(text)),
+            "{page}"
+        );
     }
 }

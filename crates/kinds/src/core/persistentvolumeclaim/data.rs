@@ -18,7 +18,7 @@ use crate::core::persistentvolume::{PersistentVolumeKind, copies, trash};
 use crate::framework::restore::Present;
 use crate::kind::{KindInfo, TypedKind};
 
-const NODES: &KindInfo = &NodeKind::INFO;
+pub(super) const NODES: &KindInfo = &NodeKind::INFO;
 pub(super) const VOLUMES: &KindInfo = &PersistentVolumeKind::INFO;
 pub(super) const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
 const PROVISIONER: &str = "volume.kubernetes.io/storage-provisioner";

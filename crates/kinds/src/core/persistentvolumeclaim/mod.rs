@@ -8,7 +8,7 @@ mod columns;
 mod data;
 mod data_source;
 pub mod reconcile;
-pub mod refill;
+mod refill;
 mod restore;
 mod status;
 pub mod validate;

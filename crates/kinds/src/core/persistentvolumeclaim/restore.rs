@@ -13,7 +13,8 @@ use crate::framework::cluster_state::ApiResult;
 use crate::framework::restore::{MissingData, Present, Reconnection, Restore, keep, keep_annotations};
 use crate::kind::{KindInfo, TypedKind};
 
-pub(super) const RULES: Restore = Restore { adapt: keep_binding, reconnect, missing_data: Some(missing_data), ..Restore::IRREPLACEABLE };
+pub(super) const RULES: Restore =
+    Restore { adapt: keep_binding, reconnect, missing_data: Some(missing_data), refiller: Some(&super::refill::HOOKS), ..Restore::IRREPLACEABLE };
 
 const CLAIMS: &KindInfo = &PersistentVolumeClaimKind::INFO;
 

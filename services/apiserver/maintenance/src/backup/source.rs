@@ -1,14 +1,13 @@
 //! Where past states come from. The host implements it with the cluster's archive.
 
-use std::time::Duration;
-
 use async_trait::async_trait;
 use bytes::Bytes;
 use serde::Serialize;
 use wheelhouse_base::{Moment, Point, Revision, Span};
-use wheelhouse_kinds::core::persistentvolume::copies::{CopyId, VolumeCopy};
 use wheelhouse_mvcc::{KeyValue, Snapshot};
 use wheelhouse_runtime::budget::Charge;
+
+use crate::volume_copies::Copies;
 
 /// Takes the records that one revision wrote, in the order of its operations. Returns whether it wants more.
 pub type Visit<'a> = dyn FnMut(Revision, &[&KeyValue]) -> bool + Send + 'a;
@@ -25,18 +24,9 @@ pub trait Past: Send + Sync + 'static {
         Ok(())
     }
 
-    fn has_archive(&self) -> bool {
-        true
-    }
-
-    /// How often the cluster's volumes are copied.
-    fn copy_interval(&self) -> Option<Duration> {
+    /// `None` without an archive.
+    fn copies(&self) -> Option<&dyn Copies> {
         None
-    }
-
-    /// A copy of a volume, if this cluster can restore it.
-    async fn copy(&self, id: &CopyId) -> Result<VolumeCopy, RecallError> {
-        Err(RecallError::Unreachable(format!("the archive has no copy {id}")))
     }
 }
 

@@ -41,6 +41,9 @@ pub struct Backups {
     /// List the claims of node-disk volumes instead, each with its last copy.
     #[arg(long)]
     pub volumes: bool,
+    /// With --volumes, list the copies of this claim. It may have been deleted.
+    #[arg(value_name = "NAMESPACE/CLAIM", requires = "volumes", value_parser = NonEmptyStringValueParser::new())]
+    pub claim: Option<String>,
 }
 
 #[derive(Debug, clap::Args)]
@@ -84,6 +87,9 @@ pub struct Restore {
     /// Give the selected claims the files of their last copies before that moment, and delete their pods. Needs --namespace or --kind.
     #[arg(long, requires = "selection", conflicts_with = "request")]
     pub volumes: bool,
+    /// With --volumes, give the one selected claim this copy instead of its last. `cluster backups CLUSTER --volumes NAMESPACE/CLAIM` lists them.
+    #[arg(long, value_name = "COPY", requires = "volumes", value_parser = NonEmptyStringValueParser::new())]
+    pub copy: Option<String>,
     /// Rebuild a cluster that has lost most of its replicas for good. Writes that were not archived are lost.
     #[arg(long, conflicts_with = "selection")]
     pub lost: bool,
@@ -185,6 +191,7 @@ mod tests {
         assert_eq!(["--replace", "--lost -n web", "--lost --kind a", "--namespace=", "--kind="].map(parses), [false; 5]);
         assert!(parses("--request a --through 9 --replace"));
         assert_eq!(["--volumes -n db", "--volumes", "--volumes --lost", "--volumes --request a"].map(parses), [true, false, false, false]);
+        assert_eq!(["--volumes -n db --copy a", "-n db --copy a", "--volumes -n db --copy="].map(parses), [true, false, false]);
         assert_eq!(["--request=", "--through 9", "--through 9 -n web", "--request a -n web", "--request a --lost"].map(parses), [false; 5]);
     }
 

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use wheelhouse_tenant_client::ApiError;
-use wheelhouse_tenant_client::types::{ClaimBackup, CopyVolumesRequest, VolumeBackups};
+use wheelhouse_tenant_client::types::{ClaimBackup, CopyVolumesRequest, VolumeBackups, VolumeCopy};
 
-use super::args::BackupVolumes;
+use super::args::{BackupVolumes, Backups};
 use crate::api::Api;
 use crate::args::Output;
 use crate::error::CliError;
@@ -25,8 +25,24 @@ const WIDE: [output::Column<ClaimBackup>; 2] = [
     ("TIME", |claim| claim.last_copy.as_ref().map(|copy| copy.time.clone()).unwrap_or_default()),
     ("COPY", |claim| claim.last_copy.as_ref().map(|copy| copy.id.clone()).unwrap_or_default()),
 ];
+const COPY_COLUMNS: [output::Column<VolumeCopy>; 5] = [
+    ("TIME", |copy| copy.time.clone()),
+    ("AGE", |copy| output::since(Some(&copy.time))),
+    ("SIZE", VolumeCopy::size),
+    ("PAUSE", |copy| format!("{:.2}s", copy.pause_seconds)),
+    ("COPY", |copy| copy.id.clone()),
+];
 
-pub async fn list(api: &Api, output: Output, cluster: &str) -> Result<(), CliError> {
+pub async fn list(api: &Api, output: Output, Backups { name: cluster, claim, .. }: &Backups) -> Result<(), CliError> {
+    if let Some(claim) = claim {
+        let copies = api.volume_copies(cluster, claim).await?;
+        match output {
+            Output::Json | Output::Yaml => output::result(output, &copies, ""),
+            Output::Name => copies.items.iter().for_each(|copy| output::print_text(&format!("{}\n", printable(&copy.id)))),
+            Output::Table | Output::Wide => output::list(output, &copies.items, &COPY_COLUMNS, "The archive has no copy of a claim of that name."),
+        }
+        return Ok(());
+    }
     let status = api.volume_backups(cluster).await?;
     show(output, &status);
     if output.is_table() {

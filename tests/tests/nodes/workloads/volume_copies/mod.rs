@@ -9,12 +9,13 @@ use std::process::Command;
 
 use serde_json::Value;
 use wheelhouse_tests::disaster::{burn, until_archived};
-use wheelhouse_tests::volumes::{Volumes, stateful_set};
+use wheelhouse_tests::volumes::{Volumes, claim, stateful_set};
 use wheelhouse_tests::workload::{TIMEOUT, condition};
 use wheelhouse_tests::{Request, Vm, holds, until};
 
 /// Says at each start what the volume had then.
 const TABLE: &str = "cat /data/rows > /tmp/found; touch /tmp/ready; exec sleep 100000";
+const RESTORE: &str = "cluster restore demo --at latest --namespace default --kind pvc/data-db-0 --volumes";
 
 #[test]
 fn rows_outlive_a_mistake_and_their_node_and_a_clone_has_them() {
@@ -36,8 +37,14 @@ fn rows_outlive_a_mistake_and_their_node_and_a_clone_has_them() {
 
     write(&volumes, "mistake");
     let restored = restore(&volumes, "which is", "two");
-    let undo = restored.split('`').nth(1).unwrap().replace("restore", "cluster restore demo");
+    let undo = restored.split('`').nth(1).unwrap().strip_prefix("wheelhouse ").unwrap();
     replace_pod(&volumes, &format!("{undo} --yes"), "mistake");
+
+    volumes.copy("data-db-0");
+    let copies = volumes.wheelhouse("cluster backups demo --volumes default/data-db-0 -o name").ok();
+    let oldest = copies.lines().last().unwrap();
+    mistyped_restores_change_nothing(&volumes, oldest);
+    replace_pod(&volumes, &format!("{RESTORE} --copy {oldest} --yes"), "one");
 
     let second = cluster.add_node("vm-2");
     other_node_reaches_nothing(&volumes, &second, copy["id"].as_str().unwrap());
@@ -78,6 +85,49 @@ fn service_that_is_recovered_from_its_bucket_has_the_copies() {
     restore(&volumes, "which is", "before");
 }
 
+#[test]
+fn restore_that_begins_before_the_node_is_known_to_be_lost_finishes_by_itself() {
+    let Some(volumes) = Volumes::start() else { return };
+    let cluster = &volumes.cluster;
+    let first = cluster.add_node("vm-1");
+    cluster.create(&stateful_set("db", TABLE));
+    cluster.ready("pod/db-0");
+    write(&volumes, "before");
+    volumes.copy("data-db-0");
+    let _second = cluster.add_node("vm-2");
+    drop(first);
+    let printed = volumes.wheelhouse(&format!("{RESTORE} --yes")).ok();
+    assert!(!printed.contains("without waiting"), "{printed}");
+    let listed = volumes.wheelhouse("cluster backups demo --volumes");
+    assert!(listed.out.contains("Restoring") && listed.err.contains("until node vm-1 has stopped pod db-0"), "{}{}", listed.out, listed.err);
+
+    // What the node controller does after 50 s.
+    let silent = r#"{"status":{"conditions":[{"type":"Ready","status":"Unknown"}]}}"#;
+    cluster.kubectl.run(&["patch", "node", "vm-1", "--subresource=status", "-p", silent]).ok();
+    cluster.wait("pod/db-0", "runs on the other node", |pod| pod["spec"]["nodeName"] == "vm-2" && holds(pod, "Ready"));
+    assert_eq!(cluster.run("exec db-0 -- cat /tmp/found").trim(), "before");
+}
+
+fn mistyped_restores_change_nothing(volumes: &Volumes, copy: &str) {
+    volumes.cluster.create(&claim("other"));
+    let uids = || volumes.cluster.run("get pvc,pod -o jsonpath={.items[*].metadata.uid}");
+    let before = uids();
+    for (arguments, cause) in [
+        ("--kind pvc/data-db-O".to_owned(), "no claim matched"),
+        ("--kind pvc/other".to_owned(), "no selected claim had a copy"),
+        (format!("--kind pvc --copy {copy}"), "2 are selected"),
+        (format!("--kind pvc/other --copy {copy}"), "that copy is of the claim default/data-db-0"),
+        (format!("--kind pvc/data-db-0 --copy {copy}0"), "has expired"),
+        ("--kind pvc/data-db-0 --copy yesterday".to_owned(), "must be the name of a copy"),
+    ] {
+        let ran = volumes.wheelhouse(&format!("cluster restore demo --at latest --namespace default --volumes --yes {arguments}"));
+        assert!(ran.code != 0 && format!("{}{}", ran.out, ran.err).contains(cause), "{arguments}: {}{}", ran.out, ran.err);
+    }
+    let forgotten = volumes.wheelhouse(RESTORE.strip_suffix(" --volumes").unwrap()).ok();
+    assert!(forgotten.contains("unless you pass --volumes") && uids() == before, "{forgotten}");
+    volumes.cluster.run("delete pvc/other");
+}
+
 fn write(volumes: &Volumes, rows: &str) {
     volumes.cluster.kubectl.run(&["exec", "db-0", "--", "sh", "-c", &format!("echo {rows} > /data/rows")]).ok();
 }
@@ -93,11 +143,10 @@ fn wait_for_condition(volumes: &Volumes, status: &str) -> String {
 
 /// Previews and runs the restore of the claim with its files, and returns what it printed.
 fn restore(volumes: &Volumes, previewed: &str, rows: &str) -> String {
-    let command = "cluster restore demo --at latest --namespace default --kind pvc/data-db-0 --volumes";
     let uid = || volumes.cluster.run("get pvc/data-db-0 -o jsonpath={.metadata.uid}");
-    let (before, preview) = (uid(), volumes.wheelhouse(command).ok());
+    let (before, preview) = (uid(), volumes.wheelhouse(RESTORE).ok());
     assert!(preview.contains(previewed) && uid() == before, "{preview}");
-    replace_pod(volumes, &format!("{command} --yes"), rows)
+    replace_pod(volumes, &format!("{RESTORE} --yes"), rows)
 }
 
 /// Runs a command that must give the database a new pod, which finds `rows` at its start.

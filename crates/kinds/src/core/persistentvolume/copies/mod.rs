@@ -211,6 +211,11 @@ pub fn is_unreachable(node: &Value) -> bool {
     node["status"]["conditions"].as_array().into_iter().flatten().any(|condition| condition["type"] == "Ready" && condition["status"] == "Unknown")
 }
 
+/// Whether a pod has a volume for the claim of this name.
+pub fn mounts(pod: &Value, claim: &str) -> bool {
+    crate::framework::restore::pod_mounts(pod, claim)
+}
+
 /// The newest copy of a claim's data: that of its `volume`, or else the one that the claim was filled from.
 pub fn last_of(claim: &Value, volume: Option<&Value>) -> Option<CopyId> {
     let own = volume.and_then(|volume| Volume::of(volume, claim)?.copies.last);

@@ -25,7 +25,6 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use wheelhouse_access::Answer;
 use wheelhouse_base::{Moment, Point, Revision};
-use wheelhouse_kinds::core::persistentvolume::node_disk;
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::Snapshot;
 use wheelhouse_objects::reads::linearizable;
@@ -35,7 +34,6 @@ use super::order::{self, Stage};
 use super::selection::Selection;
 use super::state::{State, Stored};
 use super::types::Types;
-use super::volumes::VOLUMES_PREFIX;
 use crate::Reply;
 pub use rules::is_same_content;
 pub use writer::Registry;
@@ -60,6 +58,10 @@ struct Options {
     /// Give the selected claims the files of their last copies.
     #[serde(default)]
     volumes: bool,
+    /// With `volumes`, the copy for the one selected claim, in place of its last.
+    copy: Option<String>,
+    /// The cluster's name, for the commands that the report suggests.
+    cluster: Option<String>,
     #[serde(default)]
     dry_run: bool,
 }
@@ -128,9 +130,7 @@ pub async fn restore(request: &Request<'_>) -> Answer<Reply> {
     let selection = writes.as_ref().map_or_else(|| select(&options, &Types::builtin(request.catalogue)), undo::Writes::selection)?;
     let types_now = Types::builtin(request.catalogue).with_definitions(&linearizable(request.cluster.store).await?);
     let namespaces = types_now.namespaces().map(|of| Bytes::from(of.key("", selection.namespace())));
-    // PersistentVolumes say which copies their claims had.
-    let volumes = Bytes::from(format!("{VOLUMES_PREFIX}{}", node_disk::volume_name("")));
-    let extra: Vec<Bytes> = namespaces.into_iter().chain([volumes]).collect();
+    let extra: Vec<Bytes> = namespaces.into_iter().chain(refill::prefixes(&types_now)).collect();
     let then = State::recall(request, options.at, &selection, &types_now, &extra).await?;
     selection.check(&[&then.types, &types_now])?;
     request.audit(then.point);
@@ -146,7 +146,7 @@ pub async fn restore(request: &Request<'_>) -> Answer<Reply> {
             undo::Plan::default()
         }
     };
-    let files = refill::Files { then: &then.snapshot, are_wanted: options.volumes, is_undo: writes.is_some() };
+    let files = refill::Files::new(&then, &options);
     files.check(&objects)?;
     objects.extend(missing_containers(&objects, &then, &now));
     let objects = order::sort(objects);

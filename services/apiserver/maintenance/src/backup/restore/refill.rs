@@ -1,37 +1,28 @@
-//! Gives a claim other files than it has: those of a copy, or those that such a restore has replaced.
+//! Gives an object, such as a claim, other data than it has: that of a copy, or the data that such a restore has replaced.
 //!
-//! One write puts a new claim in place of the present one, so a StatefulSet never finds the name free and creates an empty claim. The old volume is
-//! then released like that of a deleted claim, and goes to its node's trash. The claim's pods are deleted, and their successors wait for the new volume.
+//! One write puts a new object in place of the present one, so a StatefulSet never finds a claim's name free and creates an empty claim.
 
+use bytes::Bytes;
 use serde_json::Value;
 use wheelhouse_access::Answer;
-use wheelhouse_kinds::TypedKind;
-use wheelhouse_kinds::core::persistentvolume::copies::{self, CopyId};
-use wheelhouse_kinds::core::persistentvolume::trash::{KEEP_ANNOTATION, NODE_ANNOTATION};
-use wheelhouse_kinds::core::persistentvolumeclaim::PersistentVolumeClaimKind;
-use wheelhouse_kinds::core::persistentvolumeclaim::backup::volume_name;
-use wheelhouse_kinds::core::persistentvolumeclaim::refill::{PastClaim, Refill, must_stop};
 use wheelhouse_kinds::framework::deletion::Propagation;
-use wheelhouse_kinds::time::timestamp;
+use wheelhouse_kinds::framework::refill::{Refill, Refiller, Wish};
 use wheelhouse_meta::object::Object;
-use wheelhouse_meta::table::age;
 use wheelhouse_meta::{Reason, Status};
-use wheelhouse_mvcc::{KeyRange, Snapshot};
+use wheelhouse_mvcc::KeyRange;
 
 use super::object::Attempt;
-use super::{Action, Outcome};
+use super::{Action, Options, Outcome};
 use crate::backup::RecallError;
-use crate::backup::state::Stored;
-use crate::backup::volumes::{self, NODES_PREFIX, VOLUMES_PREFIX};
+use crate::backup::state::{State, Stored};
+use crate::backup::types::Types;
+use crate::volume_copies;
 
-/// What a restore does about the files of its claims.
+/// What a restore does about the data of its objects.
 pub struct Files<'a> {
-    /// Has the PersistentVolumes of the restored moment.
-    pub then: &'a Snapshot,
-    /// The user has asked for the files of the copies.
-    pub are_wanted: bool,
-    /// An undo succeeds only with the very files that were deleted.
-    pub is_undo: bool,
+    then: &'a State,
+    wish: Wish<'a>,
+    cluster: &'a str,
 }
 
 /// The result of [`Attempt::refill`].
@@ -41,51 +32,79 @@ pub enum Refilled {
     No(Option<String>),
 }
 
-impl Files<'_> {
-    /// Fails if the files are wanted and none of the objects has a copy.
-    pub fn check(&self, objects: &[Stored]) -> Answer<()> {
-        let has_copy = |claim: Value| PastClaim::new(&claim, self.volume_of(&claim).as_ref()).copy().is_some();
-        if !self.are_wanted || objects.iter().filter(|object| is_claim(object)).filter_map(Stored::decode).any(has_copy) {
-            return Ok(());
-        }
-        let message = "no selected claim had a copy of its volume at that moment; `wheelhouse cluster backups --volumes` lists the last copies";
-        Err(RecallError::Unreachable(message.to_owned()).into())
-    }
-
-    fn volume_of(&self, claim: &Value) -> Option<Value> {
-        volumes::object(self.then, VOLUMES_PREFIX, volume_name(claim)?)
-    }
+/// The keys of the past objects that say which copies there were.
+pub fn prefixes(types: &Types) -> Vec<Bytes> {
+    let records = types.iter().filter_map(|of| of.backup.restore().refiller).map(|hooks| hooks.records);
+    records.filter_map(|(kind, prefix)| Some(types.find(kind)?.key("", prefix).into())).collect()
 }
 
-fn is_claim(object: &Stored) -> bool {
-    object.of.group.is_empty() && object.of.plural == PersistentVolumeClaimKind::INFO.plural
+impl<'a> Files<'a> {
+    pub(super) fn new(then: &'a State, options: &'a Options) -> Self {
+        let wish = match &options.copy {
+            _ if options.undo.is_some() => Wish::Undo,
+            Some(name) => Wish::Copy(name),
+            None if options.volumes => Wish::LastCopy,
+            None => Wish::Objects,
+        };
+        Self { then, wish, cluster: options.cluster.as_deref().unwrap_or("CLUSTER") }
+    }
+
+    /// Fails if copies are wanted and the selection does not fit.
+    pub fn check(&self, objects: &[Stored]) -> Answer<()> {
+        let claims: Vec<(&Stored, &Refiller)> = objects.iter().filter_map(|object| Some((object, object.of.backup.restore().refiller?))).collect();
+        let has_copy = |(claim, hooks): &(&Stored, &Refiller)| {
+            claim.decode().is_some_and(|claim| (hooks.has_copy)(&claim, self.record_of(hooks, &claim).as_ref()))
+        };
+        let message = match self.wish {
+            _ if !self.wants_copies() => return Ok(()),
+            _ if claims.is_empty() => "no claim matched at that moment; check the names, or choose a moment before the deletion".to_owned(),
+            Wish::Copy(_) if claims.len() > 1 => {
+                format!("a copy is of one claim, and {} are selected; select one with --kind pvc/NAME", claims.len())
+            }
+            Wish::LastCopy if !claims.iter().any(has_copy) => format!(
+                "no selected claim had a copy at that moment; only node-disk volumes get copies, and `wheelhouse cluster backups {} --volumes` lists them",
+                self.cluster
+            ),
+            _ => return Ok(()),
+        };
+        Err(RecallError::Unreachable(message).into())
+    }
+
+    fn wants_copies(&self) -> bool {
+        matches!(self.wish, Wish::LastCopy | Wish::Copy(_))
+    }
+
+    fn record_of(&self, hooks: &Refiller, past: &Value) -> Option<Value> {
+        let name = (hooks.record_of)(past).filter(|name| name.starts_with(hooks.records.1))?;
+        Stored::find(self.then.types.find(hooks.records.0)?, &self.then.snapshot, "", name)?.decode()
+    }
 }
 
 impl Attempt<'_> {
     pub(super) async fn refill(&self, live: Option<&Value>) -> Answer<Refilled> {
-        let files = &self.restorer.files;
-        // A claim has a second turn if its owner came later.
-        let has_had_turn = || self.restorer.claims.is_refilled(self.stored);
-        if !is_claim(self.stored) || has_had_turn() || (!files.are_wanted && live.is_some_and(Object::is_being_deleted)) {
+        let (request, files) = (self.restorer.request, &self.restorer.files);
+        let Some(hooks) = self.hooks.refiller else { return Ok(Refilled::No(None)) };
+        // An object has a second turn if its owner came later.
+        if self.restorer.claims.is_refilled(self.stored) || (!files.wants_copies() && live.is_some_and(Object::is_being_deleted)) {
             return Ok(Refilled::No(None));
         }
-        let volume = files.volume_of(&self.past);
-        let past = PastClaim::new(&self.past, volume.as_ref());
-        let outcome = match if files.are_wanted { past.with_files(live) } else { past.as_object(live, !files.is_undo, self) } {
-            Refill::From(copy) => match self.describe(&copy).await? {
-                Ok(note) => self.put(past.filled_from(&copy), live, note).await?,
-                Err(cause) if files.are_wanted => return Ok(Refilled::Done(Outcome::failed(cause))),
+        // A claim that was filled by hand may have the copy of another, but a copy that the user names must be its own.
+        let owner = matches!(files.wish, Wish::Copy(_)).then(|| (self.stored.namespace(), self.stored.name()));
+        let outcome = match (hooks.plan)(&self.past, files.record_of(hooks, &self.past).as_ref(), live, files.wish, self) {
+            Refill::From { copy, object } => match volume_copies::describe(request, &copy, owner).await? {
+                Ok(note) => self.put(hooks, object, live, note).await?,
+                Err(cause) if files.wants_copies() => return Ok(Refilled::Done(Outcome::failed(cause))),
                 Err(cause) => return Ok(Refilled::No(Some(cause))),
             },
-            Refill::Begun(copy) => {
-                let mut notes = vec![self.describe(&copy).await?.unwrap_or_else(|cause| cause)];
-                if live.is_some_and(|live| volume_name(live).is_none()) {
-                    notes.extend(self.stop_pods(false).await?);
+            Refill::Begun { copy, is_waiting } => {
+                let mut notes = vec![volume_copies::describe(request, &copy, None).await?.unwrap_or_else(|cause| cause)];
+                if is_waiting {
+                    notes.extend(self.stop_users(hooks, false).await?);
                 }
                 Outcome { notes, ..Outcome::default() }
             }
-            Refill::Back => self.put(self.past.clone(), live, "it gets its earlier volume back".to_owned()).await?,
-            Refill::Lacking => return Ok(Refilled::Done(Outcome::failed("its volume had no copy at that moment".to_owned()))),
+            Refill::Back(note) => self.put(hooks, self.past.clone(), live, note.to_owned()).await?,
+            Refill::Lacking(cause) => return Ok(Refilled::Done(Outcome::failed(cause.to_owned()))),
             Refill::No(note) => return Ok(Refilled::No(note.map(str::to_owned))),
             _ => return Ok(Refilled::No(None)),
         };
@@ -93,71 +112,49 @@ impl Attempt<'_> {
         Ok(Refilled::Done(outcome))
     }
 
-    /// How old the copy is, or why it cannot be restored.
-    async fn describe(&self, id: &CopyId) -> Answer<Result<String, String>> {
-        let request = self.restorer.request;
-        let copy = match request.past.ok_or_else(|| Status::plain("this service has no archive"))?.copy(id).await {
-            Err(RecallError::Unreachable(cause)) => return Ok(Err(cause)),
-            found => found?,
-        };
-        let age = age(Some(timestamp(&copy.time)), request.cluster.clock.now());
-        Ok(Ok(format!("its files return from the copy of {}, which is {age} old", copy.time.0)))
-    }
-
-    async fn put(&self, claim: Value, live: Option<&Value>, note: String) -> Answer<Outcome> {
-        let attempt = Attempt { past: claim, resource: self.resource.clone(), snapshot: self.snapshot.clone(), ..*self };
+    async fn put(&self, hooks: &Refiller, object: Value, live: Option<&Value>, note: String) -> Answer<Outcome> {
+        let attempt = Attempt { past: object, resource: self.resource.clone(), snapshot: self.snapshot.clone(), ..*self };
         let mut outcome = attempt.write_new(None, live).await?;
         outcome.notes.insert(0, note);
         let Some(live) = live else { return Ok(outcome) };
-        outcome.notes.extend(self.stop_pods(true).await?);
-        outcome.notes.extend(self.fate_of_files(live));
+        outcome.notes.extend(self.stop_users(hooks, true).await?);
+        outcome.notes.extend(self.describe_leftover(hooks, live));
         Ok(Outcome { action: Action::Replace, ..outcome })
     }
 
-    /// Deletes the pods that use the replaced claim, and returns a note for each.
-    async fn stop_pods(&self, is_fresh: bool) -> Answer<Vec<String>> {
-        let (request, state) = (self.restorer.request, self.restorer.snapshot().await?);
-        let resource = request.catalogue.stored("", "pods").ok_or_else(Status::path_not_found)?;
-        let claim = self.stored.name();
-        let range = KeyRange::prefix(resource.key_prefix(self.stored.namespace()));
-        let mention = format!(r#""claimName":"{claim}""#);
-        let users = state.records(&range).filter(|record| std::str::from_utf8(&record.value).is_ok_and(|text| text.contains(&mention)));
-        let pods: Vec<Value> = users.map(|record| volumes::decode(record)).filter(|pod| must_stop(pod, claim, is_fresh)).collect();
+    /// Deletes what uses the replaced object, and returns a note for each.
+    async fn stop_users(&self, hooks: &Refiller, is_fresh: bool) -> Answer<Vec<String>> {
+        let (request, name, (kind, field)) = (self.restorer.request, self.stored.name(), hooks.users);
+        let now = Attempt { past: Value::Null, resource: self.resource.clone(), snapshot: self.restorer.snapshot().await?, ..*self };
+        let (of, resource) =
+            self.restorer.types.find(kind).zip(request.catalogue.stored(kind.group, kind.plural)).ok_or_else(Status::path_not_found)?;
+        let (range, mention) = (KeyRange::prefix(of.key(self.stored.namespace(), "")), format!(r#""{field}":"{name}""#));
+        let records = now.snapshot.records(&range).filter(|record| std::str::from_utf8(&record.value).is_ok_and(|text| text.contains(&mention)));
+        let users: Vec<Value> = records.filter_map(|record| Stored::new(of, record).decode()).collect();
         let mut notes = Vec::new();
-        for pod in pods {
-            let node = pod["spec"]["nodeName"].as_str();
-            // Such a node would never confirm the deletion, and a StatefulSet waits for that.
-            let lost = node.filter(|node| volumes::object(&state, NODES_PREFIX, node).is_none_or(|node| copies::is_unreachable(&node)));
-            let deleted = match lost {
+        for user in users {
+            let Some(stop) = (hooks.stop)(&user, name, is_fresh, &now) else { continue };
+            let deleted = match stop.is_forced {
                 _ if self.restorer.dry_run => Ok(()),
-                Some(_) => request.registry.force_delete(resource, &pod).await,
-                None => request.registry.delete(resource, &pod, Propagation::Background).await,
+                true => request.registry.force_delete(resource, &user).await,
+                false => request.registry.delete(resource, &user, Propagation::Background).await,
             };
             match deleted {
-                Err(status) if status.is(Reason::NotFound) || status.is(Reason::Conflict) => {}
-                Err(mut status) => {
+                Err(mut status) if !status.is(Reason::NotFound) && !status.is(Reason::Conflict) => {
                     status.message =
-                        format!("the claim was replaced, but pod {} still uses the old volume; delete it: {}", pod.name(), status.message);
+                        format!("it was replaced, but {} {} still uses the old files; delete that: {}", kind.kind, user.name(), status.message);
                     return Err(status);
                 }
-                Ok(()) => {}
+                _ => notes.push(stop.note),
             }
-            let how = lost.map(|node| format!(" without waiting for node {node}")).unwrap_or_default();
-            let successor = if pod.controller().is_none() { ", and no controller creates it again" } else { "" };
-            notes.push(format!("pod {} is deleted{how}{successor}", pod.name()));
         }
         Ok(notes)
     }
 
-    fn fate_of_files(&self, live: &Value) -> Option<String> {
-        let volume = volumes::object(&self.snapshot, VOLUMES_PREFIX, volume_name(live)?)?;
-        let node = volume.annotation(NODE_ANNOTATION)?;
-        volumes::object(&self.snapshot, NODES_PREFIX, node)?;
-        if volume.annotation(KEEP_ANNOTATION) == Some("false") && volume["spec"]["persistentVolumeReclaimPolicy"] == "Delete" {
-            return Some("its present files are erased, because the volume has keepDeleted: false".to_owned());
-        }
-        let undo = format!("restore --at {} --namespace {} --kind pvc/{} --replace", self.restorer.began, live.namespace(), live.name());
-        let can_undo = !self.restorer.dry_run && self.restorer.files.are_wanted;
-        Some(format!("node {node} keeps its present files{}", if can_undo { format!(", and `{undo}` brings them back") } else { String::new() }))
+    fn describe_leftover(&self, hooks: &Refiller, live: &Value) -> Option<String> {
+        let (leftover, files) = ((hooks.leftover)(live, self)?, &self.restorer.files);
+        let Some(selection) = leftover.selection.filter(|_| !self.restorer.dry_run && files.wants_copies()) else { return Some(leftover.note) };
+        let undo = format!("restore {} --at {} --namespace {} --kind {selection} --replace", files.cluster, self.restorer.began, live.namespace());
+        Some(format!("{}, and `wheelhouse cluster {undo}` brings them back", leftover.note))
     }
 }

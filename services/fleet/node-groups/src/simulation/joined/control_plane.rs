@@ -14,6 +14,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use wheelhouse_access::token::{Issuer, SigningKey};
 use wheelhouse_apiserver::backup::{BackupStatus, Past, RecallError, Recalled};
+use wheelhouse_apiserver::volume_copies::Copies;
 use wheelhouse_apiserver::{ApiServer, Catalogue, Config, ConnectionInfo, Credentials, InProcess, Origin, Security, Shared, stored};
 use wheelhouse_base::{Clock, Moment, Point, Revision, Timestamp};
 use wheelhouse_client::{Client, Identity, ResponseBody, Transport, TransportError, full_body};
@@ -227,7 +228,22 @@ impl Past for History {
         Ok(Recalled { point: Point { revision, time: Timestamp::from_secs(START) }, state, charge: None })
     }
 
-    async fn copy(&self, id: &CopyId) -> Result<VolumeCopy, RecallError> {
-        Ok(VolumeCopy::new(id.clone(), &Default::default(), Timestamp::from_secs(START)))
+    fn copies(&self) -> Option<&dyn Copies> {
+        Some(self)
+    }
+}
+
+#[async_trait]
+impl Copies for History {
+    fn interval(&self) -> Option<std::time::Duration> {
+        None
+    }
+
+    async fn find(&self, id: &CopyId) -> Result<(VolumeCopy, String), RecallError> {
+        Ok((VolumeCopy::new(id.clone(), &Default::default(), Timestamp::from_secs(START)), String::new()))
+    }
+
+    async fn of_claim(&self, _: &str, _: &str) -> Result<Vec<VolumeCopy>, RecallError> {
+        Ok(Vec::new())
     }
 }
