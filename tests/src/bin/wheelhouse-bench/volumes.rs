@@ -87,7 +87,7 @@ fn small_files(thousands: usize) -> Result<()> {
     deploy(&volumes, &SMALL_FILES.replace("DIRECTORIES", &thousands.to_string()));
     let before = node.agent().anonymous()?;
     for what in ["first copy", "copy without changes"] {
-        let name = |figure: &str| format!("volume of {thousands},000 small files on ext4, {what}: {figure}");
+        let name = |figure: &str| format!("volume of {} small files on ext4, {what}: {figure}", thousands * 1000);
         let ((copy, took), (agent, restic)) = with_peak_memory(&node, || timed(|| volumes.copy("data-db-0")))?;
         Figure::time(name("time"), took).print();
         Figure::time(name("pause"), pause(&copy)).print();
