@@ -4,6 +4,7 @@
 
 pub mod agents;
 pub mod clock;
+pub mod console;
 pub mod disaster;
 mod history;
 pub mod hollow;

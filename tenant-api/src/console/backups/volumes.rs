@@ -11,7 +11,7 @@ use crate::clusters::backups::volumes;
 use crate::clusters::{PublicCluster, find};
 use crate::console::form::Submitted;
 use crate::console::frame::ClusterPage;
-use crate::console::parts::{choice, data_table, empty, hidden, prose, shortened, time, unread_in};
+use crate::console::parts::{Field, choice, data_table, empty, field, hidden, prose, shortened, time, trouble, unread_in};
 use crate::console::session::Session;
 use crate::console::sign_in::Nothing;
 use crate::problem::Problem;
@@ -28,8 +28,26 @@ pub async fn copy(Path(name): Path<String>, form: Submitted<Session, Nothing>) -
 
 pub async fn history(session: Session, Path(name): Path<String>, Query(query): Query<ClaimQuery>) -> Result<Response, Problem> {
     let page = ClusterPage::find(&session, &name).await?;
-    let copies = volumes::copies_of(&session.app, &session.caller, &page.stored, &query.claim).await?;
-    Ok(page.show("/backups", None, choose(&page.account.token, &page.cluster, &query.claim, &copies.items)))
+    let claim = query.claim.trim();
+    if claim.is_empty() {
+        return Ok(page.show("/backups", None, ask(&page.cluster, claim, None)));
+    }
+    Ok(match volumes::copies_of(&session.app, &session.caller, &page.stored, claim).await {
+        Ok(copies) => page.show("/backups", None, choose(&page.account.token, &page.cluster, claim, &copies.items)),
+        Err(problem) => page.show("/backups", Some(&problem), ask(&page.cluster, claim, Some(&problem))),
+    })
+}
+
+fn ask(cluster: &PublicCluster, claim: &str, problem: Option<&Problem>) -> Markup {
+    let input = Field { name: "claim", label: "Claim", value: claim, hint: "As NAMESPACE/NAME.", required: true, ..Field::default() };
+    html! {
+        form.card.form method="get" action={ "/clusters/" (cluster.name) "/volume-copies" } {
+            h2 { "Copies of a claim" }
+            (trouble(problem, &["claim"]))
+            (field(&input, problem))
+            div.buttons { button.primary type="submit" { "Show" } }
+        }
+    }
 }
 
 /// Leads to the preview of a restore of one copy.
@@ -45,8 +63,8 @@ fn choose(token: &str, cluster: &PublicCluster, claim: &str, copies: &[VolumeCop
             h2 { "Restore the files of " (shortened(claim)) }
             p { "The claim gets the files of the copy that you choose, and its pods restart. You see a preview first." }
             (hidden(token))
-            @for (field, value) in [("namespace", namespace), ("claim", name), ("at", "latest"), ("volumes", "true")] {
-                input type="hidden" name=(field) value=(value);
+            @for (key, value) in [("namespace", namespace), ("claim", name), ("at", "latest"), ("volumes", "true")] {
+                input type="hidden" name=(key) value=(value);
             }
             (choice("copy", "Copy", &options, "", None))
             div.buttons { button.primary type="submit" { "Preview" } a.button href={ "/clusters/" (cluster.name) "/backups" } { "Cancel" } }

@@ -8,6 +8,7 @@ use std::fs;
 use std::process::Command;
 
 use serde_json::Value;
+use wheelhouse_tests::console::{Console, hidden_value};
 use wheelhouse_tests::disaster::{burn, until_archived};
 use wheelhouse_tests::volumes::{Volumes, claim, stateful_set};
 use wheelhouse_tests::workload::{TIMEOUT, condition};
@@ -45,6 +46,7 @@ fn rows_outlive_a_mistake_and_their_node_and_a_clone_has_them() {
     let oldest = copies.lines().last().unwrap();
     mistyped_restores_change_nothing(&volumes, oldest);
     replace_pod(&volumes, &format!("{RESTORE} --copy {oldest} --yes"), "one");
+    console_restores(&volumes, copy["id"].as_str().unwrap(), "two");
 
     let second = cluster.add_node("vm-2");
     other_node_reaches_nothing(&volumes, &second, copy["id"].as_str().unwrap());
@@ -151,11 +153,28 @@ fn restore(volumes: &Volumes, previewed: &str, rows: &str) -> String {
 
 /// Runs a command that must give the database a new pod, which finds `rows` at its start.
 fn replace_pod(volumes: &Volumes, command: &str, rows: &str) -> String {
+    replace_pod_by(volumes, || volumes.wheelhouse(command).ok(), rows)
+}
+
+fn replace_pod_by(volumes: &Volumes, action: impl FnOnce() -> String, rows: &str) -> String {
     let old = volumes.cluster.kubectl.object(&["pod/db-0"])["metadata"]["uid"].clone();
-    let printed = volumes.wheelhouse(command).ok();
+    let printed = action();
     volumes.cluster.wait("pod/db-0", "is replaced", |pod| pod["metadata"]["uid"] != old && holds(pod, "Ready"));
     assert_eq!(volumes.cluster.run("exec db-0 -- cat /tmp/found").trim(), rows, "{printed}");
     printed
+}
+
+fn console_restores(volumes: &Volumes, copy: &str, rows: &str) {
+    let (console, form) = (Console::sign_in(&volumes.tenant.api()), "/clusters/demo/restore-namespace");
+    let link = "/clusters/demo/volume-copies?claim=default%2Fdata-db-0";
+    assert!(console.get("/clusters/demo/backups").body.contains(link));
+    let page = console.get(link);
+    assert!(page.body.contains(copy), "{page:?}");
+    let chosen = ["namespace", "claim", "at", "volumes"].map(|name| (name, hidden_value(&page, name)));
+    let preview = console.submit(form, &[&chosen[..], &[("copy", copy)]].concat());
+    assert!(preview.body.contains("1 object to restore"), "{preview:?}");
+    let fields = ["namespace", "claim", "at", "volumes", "copy", "replace", "apply"].map(|name| (name, hidden_value(&preview, name)));
+    replace_pod_by(volumes, || console.submit(form, &fields).body, rows);
 }
 
 fn other_node_reaches_nothing(volumes: &Volumes, node: &Vm, copy: &str) {
