@@ -4,8 +4,6 @@
 
 pub mod agents;
 pub mod clock;
-pub mod console;
-pub mod disaster;
 mod history;
 pub mod hollow;
 mod https;
@@ -22,7 +20,6 @@ mod terraform;
 mod traffic;
 pub mod trail;
 mod vm;
-pub mod volumes;
 mod wait;
 pub mod webhook;
 pub mod workload;

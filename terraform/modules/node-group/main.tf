@@ -168,8 +168,7 @@ resource "aws_launch_template" "node" {
   tags                   = local.tags
 
   user_data = base64encode(templatefile("${path.module}/templates/node.sh.tftpl", {
-    script         = file("${path.module}/files/wheelhouse-instance")
-    install_restic = var.install_restic
+    script = file("${path.module}/files/wheelhouse-instance")
     settings = {
       METADATA_URL   = var.metadata_url
       REGION         = local.region

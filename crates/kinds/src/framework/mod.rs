@@ -35,7 +35,6 @@ pub(crate) mod prelude;
 pub(crate) mod protection;
 pub(crate) mod ratchet;
 pub mod reconciler;
-pub mod refill;
 pub mod restore;
 pub mod review_versions;
 pub mod scale;

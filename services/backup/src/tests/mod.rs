@@ -1,7 +1,7 @@
 //! Restores, clones and last uploads, against a store and a bucket in memory.
 
 mod probing;
-pub mod world;
+mod world;
 
 use std::sync::Arc;
 use std::time::Duration;

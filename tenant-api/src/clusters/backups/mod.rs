@@ -14,7 +14,6 @@ pub mod deleted;
 pub mod past;
 pub mod relay;
 pub mod restore;
-pub mod volumes;
 
 use std::time::Duration;
 

@@ -13,7 +13,6 @@
 //!   identity   services of its own: removals, cluster tokens, a flood of logins, the public issuer with Vault, idle clusters with providers
 //!   visibility services of its own: the audit log's delay, cost and search, 200 kills, scrapes, usage, idle clusters
 //!   backup     services of its own: the archive's lag and cost, a clone, an export and a restore of a gigabyte
-//!   volumes    services of its own: copies of PostgreSQL under load and of a million files, and a restore on another node
 //!   console    a service of its own: the console's pages in Chromium
 //!   nodes      a service of its own: machines that join, pods that start on one of them, what the agent holds, commands in a pod, names
 //!   agents     a service of its own: two nodes' agents are upgraded under DNS queries and Service requests
@@ -59,7 +58,6 @@ mod terraform;
 mod upgrade;
 mod upstream;
 mod visibility;
-mod volumes;
 
 use std::process::ExitCode;
 
@@ -68,7 +66,7 @@ use tokio::runtime::Runtime;
 
 type Part = fn(&Runtime) -> Result<()>;
 
-const PARTS: [(&str, Part); 19] = [
+const PARTS: [(&str, Part); 18] = [
     ("clusters", clusters::run),
     ("api", api::run),
     ("grid", grid::run),
@@ -80,7 +78,6 @@ const PARTS: [(&str, Part); 19] = [
     ("identity", identity::run),
     ("visibility", visibility::run),
     ("backup", backup::run),
-    ("volumes", volumes::run),
     ("console", console::run),
     ("nodes", nodes::run),
     ("agents", agents::run),
@@ -91,7 +88,7 @@ const PARTS: [(&str, Part); 19] = [
 ];
 
 /// Each would take a plain `make bench` past half an hour.
-const ONLY_BY_NAME: [&str; 5] = ["backup", "grid", "life", "visibility", "volumes"];
+const ONLY_BY_NAME: [&str; 4] = ["backup", "grid", "life", "visibility"];
 
 fn main() -> ExitCode {
     // A thousand nodes are a thousand connections, here and in the servers, which get their limits from this process.

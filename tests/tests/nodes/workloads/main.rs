@@ -19,7 +19,6 @@ mod shutdown;
 mod storage;
 mod supervision;
 mod versions;
-mod volume_copies;
 mod volume_undo;
 mod watches;
 
