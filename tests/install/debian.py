@@ -57,8 +57,8 @@ def download(root: Path, dependencies: str) -> None:
 
 def cached_root(dependencies: str) -> Path:
     """The same release as this machine, because the programs link its C library. Copy it before use."""
-    # For the machine that runs the join script.
-    dependencies += ", systemd, curl"
+    # For the machine that runs the join script. The packages recommend restic.
+    dependencies += ", systemd, curl, restic"
     suite = platform.freedesktop_os_release()["VERSION_CODENAME"]
     mirror = configured_mirror(suite)
     root = CACHE / f"debian-{suite}-{hashlib.sha256(mirror.encode()).hexdigest()[:12]}"

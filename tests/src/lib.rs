@@ -4,6 +4,8 @@
 
 pub mod agents;
 pub mod clock;
+pub mod console;
+pub mod disaster;
 mod history;
 pub mod hollow;
 mod https;
@@ -20,6 +22,7 @@ mod terraform;
 mod traffic;
 pub mod trail;
 mod vm;
+pub mod volumes;
 mod wait;
 pub mod webhook;
 pub mod workload;

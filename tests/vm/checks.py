@@ -3,7 +3,7 @@
 import json
 import re
 
-from . import firewalls, nfs
+from . import firewalls, nfs, volumes
 from .guest import HUGE_PAGES, until
 from .node import IDLE, IMAGE, Node, create, ended, event, execute, holds, output, running, wait
 
@@ -159,6 +159,7 @@ FOR_EVERY_RUNTIME = [
     statistics_come_from_the_containers_cgroup,
     pods_get_the_huge_pages_that_they_request,
     agent_logs_to_the_journal_and_restarts_below_its_pods,
+    volumes.copies_of_postgres_under_load_are_whole,
 ]
 FOR_CONTAINERD_2 = [user_namespace_maps_root_and_its_volumes, recursive_read_only_covers_submounts, image_volumes_and_strict_groups_work]
 FOR_ONE_DRIVER = [apparmor_confines_pods, *nfs.CHECKS, *firewalls.CHECKS]

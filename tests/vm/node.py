@@ -27,7 +27,7 @@ def output(*command: str, stdin: str = "") -> str:
 @contextlib.contextmanager
 def cluster(work: Path, *flags: str) -> Iterator[str]:
     """Points kubectl at a new cluster, and yields its join command."""
-    usual = ("--hosts=3", f"--data-dir={work}/service", f"--advertise={HOST_ADDRESS}", "--no-archive")
+    usual = ("--hosts=3", f"--data-dir={work}/service", f"--advertise={HOST_ADDRESS}")
     with launcher.up("wheelhouse", work, os.environ, *usual, *flags):
         output("wheelhouse", "signup", "--name=vm", "--email=vm@example.com")
         output("wheelhouse", "cluster", "create", "demo", "--wait=300s")

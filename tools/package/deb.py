@@ -18,7 +18,7 @@ FIELDS = {
     "wheelhouse": {
         # The client of the backup bucket does not start without the system's CAs.
         "Depends": "passwd, ca-certificates",
-        "Recommends": NODE_DEPENDENCIES,
+        "Recommends": f"{NODE_DEPENDENCIES}, restic (>= 0.14)",
         "Suggests": "jq, libvirt-clients, qemu-utils, genisoimage, nfs-common",
         "Provides": "wheelhouse-node",
         "Conflicts": "wheelhouse-node",
@@ -28,7 +28,7 @@ FIELDS = {
     "wheelhouse-node": {
         "Depends": NODE_DEPENDENCIES,
         # For `nfs` volumes. It starts rpcbind, which not every node should have to run.
-        "Recommends": "nfs-common",
+        "Recommends": "nfs-common, restic (>= 0.14)",
         "Replaces": "wheelhouse",
         "Description": "node agent for Wheelhouse clusters\n One program provides the kubelet, kube-proxy, CNI plugin and cluster DNS.",
     },

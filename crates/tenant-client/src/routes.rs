@@ -11,6 +11,7 @@ use wheelhouse_tenant_types::{
     NewTenant, NodeGroup, NodeGroupPatch, NodeGroupRequest, NodeTokenRequest, Providers, RestoreObjectsRequest, RestoreRequest, RestoredObjects,
     SettingValues, SignUp, Tenant, UndeleteRequest, UndoRequest, UpgradeRequest, UpgradeResult, Usage, Versions,
 };
+use wheelhouse_tenant_types::{CopyVolumesRequest, RestoreVolumesRequest, VolumeBackups, VolumeCopies};
 
 use crate::url::{item, with_query};
 use crate::{Api, ApiError, Download, Reply};
@@ -255,6 +256,26 @@ impl Api {
 
     pub async fn restore_objects(&self, cluster: &str, request: &RestoreObjectsRequest) -> One<RestoredObjects> {
         Reply::decode(self.download(&of_cluster(cluster, "/backup/restore-objects")?, Some(&json!(request))).await?.json().await?)
+    }
+
+    /// Like [`Api::restore_objects`], and the selected claims get the files of their last copies.
+    pub async fn restore_volumes(&self, cluster: &str, request: &RestoreVolumesRequest) -> One<RestoredObjects> {
+        Reply::decode(self.download(&of_cluster(cluster, "/backup/restore-volumes")?, Some(&json!(request))).await?.json().await?)
+    }
+
+    pub async fn volume_backups(&self, cluster: &str) -> One<VolumeBackups> {
+        self.read(&of_cluster(cluster, "/backup/volumes")?).await
+    }
+
+    /// `claim` is `NAMESPACE/NAME`.
+    pub async fn volume_copies(&self, cluster: &str, claim: &str) -> One<VolumeCopies> {
+        let path = with_query(&of_cluster(cluster, "/backup/volume-copies")?, &[("claim", claim.to_owned())]);
+        Reply::decode(self.download(&path, None).await?.json().await?)
+    }
+
+    /// Returns the claims whose copies it has ordered.
+    pub async fn copy_volumes(&self, cluster: &str, request: &CopyVolumesRequest) -> One<VolumeBackups> {
+        Reply::decode(self.download(&of_cluster(cluster, "/backup/volumes")?, Some(&json!(request))).await?.json().await?)
     }
 
     /// Starts a restore in place. [`Api::follow_restore`] waits for it.

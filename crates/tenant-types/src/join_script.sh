@@ -40,6 +40,7 @@ install_packages() {
   # The lists that the machine has may be enough.
   apt-get -qq update || true
   apt-get -qq -o DPkg::Lock::Timeout=300 install --no-install-recommends ca-certificates "$@" >/dev/null
+  apt-get -qq -o DPkg::Lock::Timeout=300 install --no-install-recommends restic >/dev/null || echo "Without restic, this node's volumes get no copies"
 }
 
 fetch() {

@@ -36,6 +36,7 @@ pub mod scaling;
 mod setting_values;
 mod upgrade;
 pub mod url;
+mod volume_copies;
 mod words;
 
 pub use k8s_openapi::api::core::v1::Taint;
@@ -82,6 +83,7 @@ pub use problem::{FieldProblem, Problem};
 pub use query::{DiffQuery, ExportQuery, PageQuery, UserQuery, WaitQuery};
 pub use setting_values::SettingValues;
 pub use upgrade::{Finding, Severity, Upgrade, UpgradePhase, UpgradeRequest, UpgradeResult, VersionState};
+pub use volume_copies::{ClaimBackup, ClaimQuery, CopyVolumesRequest, RestoreVolumesRequest, VolumeBackups, VolumeCopies, VolumeCopy};
 
 #[cfg(test)]
 mod tests {

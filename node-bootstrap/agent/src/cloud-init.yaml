@@ -1,5 +1,5 @@
 #cloud-config
-packages: [containerd, runc, nftables, iproute2, conntrack, iputils-arping]
+packages: [containerd, runc, nftables, iproute2, conntrack, iputils-arping, restic]
 runcmd:
 - [curl, -fsSLo, /usr/local/bin/wheelhouse-node, BINARY_URL]
 - [chmod, "0755", /usr/local/bin/wheelhouse-node]

@@ -221,8 +221,12 @@ async fn clean_up(layout: &Layout, file: &NodeFile) {
         eprintln!("failed to clean {}: {error:#}", layout.kubelet_root().display());
     }
     let volumes = layout.volumes();
+    let own = crate::volume_owners::Owners::of(&volumes, &file.server_name).directory;
+    if let Err(error) = crate::volume_copies::remove_caches(&own) {
+        eprintln!("failed to remove the mirrors in {}: {error}", own.display());
+    }
     // Succeeds only if there are no volumes.
-    let _ = std::fs::remove_dir(crate::volume_owners::Owners::of(&volumes, &file.server_name).directory);
+    let _ = std::fs::remove_dir(own);
     let _ = std::fs::remove_dir(&volumes);
     for folder in [layout.state(), layout.run()] {
         if let Err(error) = remove_folder(folder).await {

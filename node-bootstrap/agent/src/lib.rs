@@ -64,6 +64,7 @@ mod trash_sweeper;
 pub mod trust;
 pub mod unit;
 mod upgrade;
+mod volume_copies;
 #[doc(hidden)]
 pub mod volume_owners;
 pub mod warnings;

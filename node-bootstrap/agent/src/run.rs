@@ -37,6 +37,7 @@ use crate::sysctls;
 use crate::transport::{IdentityError, NodeTransport};
 use crate::trash_sweeper::Sweeper;
 use crate::upgrade::{self, Upgrader, launch};
+use crate::volume_copies::VolumeCopies;
 use crate::volume_owners::Owners;
 use crate::watchdog::{Watchdog, WatchdogError};
 
@@ -125,10 +126,12 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
     let sweep = |volumes: PathBuf| {
         let trash = Arc::new(Trash::open(&volumes, &owners.cluster));
         let sweeper = Sweeper { trash: Arc::clone(&trash), file: file.clone(), volumes, kubelet_root: layout.kubelet_root() };
-        tasks.spawn("deleted volumes", sweeper.run(client.clone(), tasks.stop_signal()));
-        trash
+        tasks.spawn("deleted volumes", sweeper.clone().run(client.clone(), tasks.stop_signal()));
+        (trash, sweeper)
     };
-    let trash = sweep(owners.directory.clone());
+    let (trash, sweeper) = sweep(owners.directory.clone());
+    let copies = VolumeCopies { layout: layout.clone(), file: file.clone(), client: client.clone(), owners: owners.clone(), sweeper };
+    tasks.spawn("copies of volumes", copies.run(tasks.stop_signal()));
     for directory in owners.other_directories(&layout.volumes()) {
         sweep(directory);
     }

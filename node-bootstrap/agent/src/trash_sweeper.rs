@@ -24,6 +24,7 @@ const INTERVAL: Duration = Duration::from_secs(2);
 /// In percent of the disk. Kubernetes' kubelet does not wait for the sweeper, which must be earlier.
 const STOCK_HEAD_START: u64 = 2;
 
+#[derive(Clone)]
 pub struct Sweeper {
     pub trash: Arc<Trash>,
     pub file: NodeFile,
@@ -50,7 +51,7 @@ impl Sweeper {
     }
 
     /// Percent of the volumes' disk to keep free: at least what the kubelet would evict for.
-    fn reserve(&self) -> u64 {
+    pub fn reserve(&self) -> u64 {
         let reserve = self.file.disk_reserve.max(1);
         if self.file.stock {
             eviction::image_reserve(reserve) + STOCK_HEAD_START

@@ -78,12 +78,12 @@ pub mod shortcuts {
 
 pub use config::{Config, Limits, NodeNetwork, PublicAddress};
 pub use connection::{ClusterExecutor, InProcess, Origin, serve_connection};
-pub use host::downloads;
+pub use host::{downloads, volumes};
 pub use maintenance::{etcd_snapshot, scrape, version};
 pub use nodes::{NodeAccess, Peers};
 pub use security::{AuditLog, AuditSink, ConnectionInfo, Credentials, Security, audit_log};
 pub use server::{ApiServer, Shared};
 pub use wheelhouse_kinds::framework::service_network::ServiceNetwork;
-pub use wheelhouse_maintenance::{backup, import, usage_history};
+pub use wheelhouse_maintenance::{backup, import, usage_history, volume_copies};
 pub use wheelhouse_objects::resource::Catalogue;
 pub use wheelhouse_objects::{definition_limit, frozen, resource, stored};

@@ -24,7 +24,8 @@ use tracing::Instrument;
 use wheelhouse_access::audit::Level;
 use wheelhouse_access::rbac::forbidden;
 use wheelhouse_access::{Decision, User, authn};
-use wheelhouse_client::Identity;
+use wheelhouse_client::{Client, Identity};
+use wheelhouse_kinds::core::persistentvolume::copies;
 use wheelhouse_maintenance::version::routes;
 use wheelhouse_maintenance::{backup, import};
 use wheelhouse_meta::Status;
@@ -43,11 +44,11 @@ use crate::aggregation;
 use crate::audit::latency::Layer;
 use crate::audit::{self, StreamPermit};
 use crate::body::{Body, ProxyBody};
-use crate::connection::Origin;
+use crate::connection::{InProcess, Origin};
 use crate::custom::CustomResources;
 use crate::discovery::extra::{METRICS_GROUP, metrics_versions};
 use crate::flow::{Class, Permit};
-use crate::host::downloads;
+use crate::host::{downloads, volumes};
 use crate::legacy_tokens;
 use crate::maintenance;
 use crate::nodes::{accept, metrics_api};
@@ -262,6 +263,12 @@ impl ApiServer {
             }
         }
         let user = self.impersonate(incoming, authenticated)?;
+        // These have limits of their own. A slow one must not hold a seat, or count as a node that waits for the API.
+        if let Some(path) = incoming.info.path.strip_prefix(copies::protocol::PATH) {
+            let loopback = Client::new(Arc::new(InProcess(Arc::clone(self)))).identity(Identity::loopback());
+            let serving = volumes::Serving { volumes: self.host.volumes.get(), transit: self.transit(), loopback };
+            return Box::pin(volumes::serve(serving, &user, incoming.parts, path, incoming.query, body)).await;
+        }
         let _of_node = (user.in_group("system:nodes") && !incoming.info.is_long_running()).then(|| self.load.nodes.count());
         if incoming.origin.is_in_process() && self.load.nodes.delays(incoming.info) {
             Box::pin(self.load.nodes.pause()).await;

@@ -312,6 +312,11 @@ impl ApiServer {
         self.host.past.get_or_init(|| past);
     }
 
+    /// Sets what answers nodes' transfers of volume copies, once.
+    pub fn set_volume_routes(&self, routes: Arc<dyn crate::host::volumes::VolumeRoutes>) {
+        self.host.volumes.get_or_init(|| crate::host::volumes::Volumes::new(routes));
+    }
+
     pub fn past(&self) -> Option<&Arc<dyn Past>> {
         self.host.past.get()
     }

@@ -15,7 +15,7 @@ use wheelhouse_kinds::registry::{Profile, Registry};
 use wheelhouse_mvcc::Snapshot;
 
 use crate::escrow::Escrowed;
-use crate::flags::ExportArchive;
+use crate::flags::{ArchiveSource, ExportArchive};
 use crate::own_bucket::CopyKeys;
 use crate::recover::{create_private, open_existing, read_key};
 
@@ -24,8 +24,17 @@ pub fn run(flags: &ExportArchive) -> BoxFuture<'_, anyhow::Result<()>> {
 }
 
 async fn export(flags: &ExportArchive) -> anyhow::Result<()> {
-    let (bucket, key) = (open_existing(&flags.source.archive)?, read_key(&flags.source.key)?);
-    let cluster = match &flags.cluster {
+    let (cluster, archive) = open_archive(&flags.source, flags.cluster.as_ref()).await?;
+    let past = archive.recall(flags.at, &Selection::default()).await?;
+    write_snapshot(&past.state, &flags.out)?;
+    eprintln!("Wrote {}: cluster {cluster} as of {}. It contains the cluster's Secrets.", flags.out.display(), past.point);
+    Ok(())
+}
+
+/// A cluster's archive, with the keys that the recovery key opens. Without `cluster`, the bucket must have only one.
+pub(crate) async fn open_archive(source: &ArchiveSource, cluster: Option<&ClusterId>) -> anyhow::Result<(ClusterId, Archive)> {
+    let (bucket, key) = (open_existing(&source.archive)?, read_key(&source.key)?);
+    let cluster = match cluster {
         Some(cluster) => cluster.clone(),
         None => only_cluster(&bucket).await?,
     };
@@ -38,10 +47,7 @@ async fn export(flags: &ExportArchive) -> anyhow::Result<()> {
             Err(_) => serde_json::from_slice::<Escrowed>(secrets)?.bundle.archive_keys(),
         });
     }
-    let past = Archive::new(bucket, cluster.clone(), &keys).recall(flags.at, &Selection::default()).await?;
-    write_snapshot(&past.state, &flags.out)?;
-    eprintln!("Wrote {}: cluster {cluster} as of {}. It contains the cluster's Secrets.", flags.out.display(), past.point);
-    Ok(())
+    Ok((cluster.clone(), Archive::new(bucket, cluster, &keys)))
 }
 
 async fn only_cluster(bucket: &Bucket) -> anyhow::Result<ClusterId> {

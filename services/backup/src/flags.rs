@@ -23,6 +23,15 @@ pub struct ExportArchive {
 }
 
 #[derive(Clone, Debug, Args)]
+pub struct VolumeCopies {
+    #[command(flatten)]
+    pub source: ArchiveSource,
+    /// ID of the cluster, unless the archive has only one.
+    #[arg(long)]
+    pub cluster: Option<ClusterId>,
+}
+
+#[derive(Clone, Debug, Args)]
 pub struct ArchiveSource {
     /// Location of the archive, as for `run --archive`.
     #[arg(value_name = "URL")]

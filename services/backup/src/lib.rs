@@ -4,6 +4,7 @@
 //! every replica:  timeline (when each revision was applied)      past.rs: exports and diffs for the API server
 //! the leader:     archiver ─▶ bucket ─▶ restore.rs ─▶ rules.rs (which records) ─▶ load.rs (transactions under the marker)
 //! on a stop:      stopping.rs (the last upload)                  stopped.rs: the system cluster's leader checks what has no leader
+//! volumes:        node ─▶ volumes/ ─▶ bucket ─▶ volumes/ ─▶ another node
 //! `init`:         bucket + recovery key ─▶ recover/ ─▶ the system cluster's first state
 //! ```
 //!
@@ -36,6 +37,7 @@ mod stopping;
 #[cfg(test)]
 mod tests;
 mod urgency;
+pub mod volumes;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -189,6 +191,9 @@ pub struct ReplicaBackup {
     replica: Arc<Replica>,
     timeline: Timeline,
     archive: Option<Archive>,
+    volumes: Arc<volumes::VolumeBackups>,
+    /// As this replica last found it while it led.
+    volume_health: Mutex<Option<volumes::Health>>,
     /// Of this replica's latest leadership.
     archiver: Mutex<Option<Arc<Archiver>>>,
     /// For the tenant's own bucket, or what is wrong with its settings.
@@ -206,15 +211,19 @@ pub struct BackupReport {
     pub restore: Option<RestoreStatus>,
     pub archive_problem: String,
     pub archiving: ReplicaReport,
+    /// Only from a leader whose cluster copies its volumes.
+    pub volumes: Option<volumes::Health>,
 }
 
 impl ReplicaBackup {
-    /// Also gives the API server the cluster's past.
+    /// Also gives the API server the cluster's past, and the routes for copies of volumes.
     pub fn new(service: Arc<Service>, replica: Arc<Replica>) -> Self {
         let group = Arc::clone(&replica.group);
         let timeline = Timeline::new(Arc::clone(&service.clock)).with_interruptions(move || group.last_interruption());
         let archive = service.backups.as_ref().map(|backups| backups.archive(&replica.bundle, &replica.server));
         let backup = Self {
+            volumes: volumes::VolumeBackups::new(&service, &replica, archive.clone()),
+            volume_health: Mutex::default(),
             service,
             replica,
             timeline,
@@ -226,6 +235,7 @@ impl ReplicaBackup {
             last_upload: Mutex::default(),
         };
         backup.replica.server.set_past(Arc::new(backup.past()));
+        backup.replica.server.set_volume_routes(backup.volumes.clone());
         backup
     }
 
@@ -248,6 +258,7 @@ impl ReplicaBackup {
             timeline: self.timeline.clone(),
             archive: self.archive.clone(),
             transit: self.replica.server.transit().clone(),
+            volumes: Arc::clone(&self.volumes),
         }
     }
 
@@ -277,7 +288,8 @@ impl ReplicaBackup {
             (false, false) => ReplicaReport::Quiet,
         };
         if is_leader {
-            BackupReport { restore: self.restore.lock().clone(), archive_problem: self.problem(), archiving }
+            let volumes = self.volume_health.lock().clone();
+            BackupReport { restore: self.restore.lock().clone(), archive_problem: self.problem(), archiving, volumes }
         } else {
             BackupReport { archiving, ..BackupReport::default() }
         }

@@ -6,6 +6,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use wheelhouse_apiserver::backup::{BackupStatus, Past, RecallError, Recalled, Visit};
 use wheelhouse_apiserver::frozen::is_frozen;
+use wheelhouse_apiserver::volume_copies::Copies;
 use wheelhouse_archive::{Archive, ArchiveError, Archiver, Committed, Selection, Timeline};
 use wheelhouse_base::{Clock, ClusterId, Moment, Point, Revision, Timestamp, rfc3339};
 use wheelhouse_fleet::names::CLUSTER_ADMINS_GROUP;
@@ -14,6 +15,7 @@ use wheelhouse_mvcc::Snapshot;
 use wheelhouse_runtime::budget::Account;
 use wheelhouse_store::Store;
 
+use crate::volumes::VolumeBackups;
 use crate::{NO_ARCHIVE, urgency};
 
 /// A client's clock may be ahead by this much, and "now" still means the present.
@@ -30,6 +32,7 @@ pub struct ClusterPast {
     pub archive: Option<Archive>,
     /// Pays for records that the store no longer has.
     pub transit: Account,
+    pub(crate) volumes: Arc<VolumeBackups>,
 }
 
 #[async_trait]
@@ -54,6 +57,10 @@ impl Past for ClusterPast {
     async fn replay(&self, after: Revision, until: Revision, visit: &mut Visit<'_>) -> Result<(), RecallError> {
         let Some(archive) = &self.archive else { return Ok(()) };
         archive.changes(after, until, visit).await.map_err(for_tenant)
+    }
+
+    fn copies(&self) -> Option<&dyn Copies> {
+        self.archive.as_ref().map(|_| &*self.volumes as &dyn Copies)
     }
 }
 

@@ -58,6 +58,7 @@ impl<'a> Restorer<'a> {
     pub fn new(backup: &'a ReplicaBackup, hooks: &'a dyn Hooks, term: Term) -> Self {
         *backup.archiver.lock() = None;
         *backup.restore.lock() = None;
+        *backup.volume_health.lock() = None;
         Self { backup, hooks, replica: &backup.replica, loader: Loader { store: &*backup.replica.store, fence: Fence { term } } }
     }
 
@@ -83,6 +84,11 @@ impl<'a> Restorer<'a> {
             }
             is_new
         })
+    }
+
+    /// Has the cluster's volumes copied, until it is dropped.
+    pub fn copy_volumes(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move { crate::volumes::Leader { backup: self.backup, hooks: self.hooks, loader: &self.loader }.run().await })
     }
 
     /// Archives until it is dropped.

@@ -75,6 +75,11 @@ pub fn clone(past: &Snapshot) -> Records {
     entries.map(|entry| (entry.record.key.clone(), entry.detached())).chain(creators).collect()
 }
 
+/// Lets the claims of a [`clone`] start with the files of the copies that they had in `past`.
+pub fn fill_claims(clone: &mut Records, past: &Snapshot) {
+    volumes::fill_from_copies(clone, past);
+}
+
 pub fn recovery(past: &Snapshot) -> Records {
     let restores = past.get(rewinds::KEY.as_bytes()).map(|record| &**record);
     copied(past).chain(restores).map(|record| (record.key.clone(), Record::of(record))).collect()

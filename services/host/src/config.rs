@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand};
 use rustls::pki_types::DnsName;
-pub use wheelhouse_backup::flags::{ArchiveFlags, ArchiveSource, ExportArchive};
+pub use wheelhouse_backup::flags::{ArchiveFlags, ArchiveSource, ExportArchive, VolumeCopies};
 use wheelhouse_base::{ClusterId, HostName, Moment};
 use wheelhouse_fleet::host::Patience;
 use wheelhouse_pki::AltName;
@@ -56,6 +56,8 @@ pub enum Command {
     CheckArchive(ArchiveSource),
     /// Write one moment of a cluster from an archive as an etcd snapshot. Needs no running service.
     ExportArchive(ExportArchive),
+    /// List the copies of a cluster's volumes, with the passwords that restic needs to read them. Needs no running service.
+    VolumeCopies(VolumeCopies),
     /// Try an archive's location once, for `wheelhouse up`.
     #[command(hide = true)]
     ProbeArchive {

@@ -77,6 +77,7 @@ pub async fn run(cx: LeaderContext) {
         let restore = tokio::select! {
             () = cx.serve(is_new) => return,
             () = restorer.archive() => return,
+            () = restorer.copy_volumes() => return,
             () = upgrader.run() => return,
             () = restorer.frozen() => continue,
             restore = restorer.next() => restore,

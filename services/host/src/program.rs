@@ -67,6 +67,7 @@ pub async fn run(cli: Cli) -> anyhow::Result<()> {
         Some(Command::CheckArchive(flags)) => recover::check(&flags).await,
         Some(Command::ProbeArchive { archive, data_dir }) => crate::backup::probe::run(&archive, data_dir.as_deref()).await,
         Some(Command::ExportArchive(flags)) => export::run(&flags).await,
+        Some(Command::VolumeCopies(flags)) => wheelhouse_backup::volumes::locate::run(&flags).await,
         Some(Command::Credentials(flags)) => {
             let directory = Directory::new(&flags.data_dir);
             let (keys, host) = (directory.keys()?, directory.host()?);

@@ -210,7 +210,9 @@ fn status_patch(report: &Report, old: ReplicaStatus, generation: i64) -> Value {
         Told::State(..) => (false, reason::STARTING, "waiting for the leader".to_owned()),
     };
     let reading = Reading { kind: READY, status: Some(ready), reason: why, message };
-    for reading in [reading, report.backup.archiving.reading()] {
+    let volumes = report.backup.volumes.as_ref().map(wheelhouse_backup::volumes::Health::reading);
+    status.conditions.retain(|condition| condition.type_ != conditions::VOLUMES_COPIED || volumes.is_some());
+    for reading in [reading, report.backup.archiving.reading()].into_iter().chain(volumes) {
         conditions::set(&mut status.conditions, reading, generation, SystemClock.now());
     }
     // These fields are replaced as a whole, also by an empty value, which the struct leaves out.

@@ -72,6 +72,7 @@ fn explanation(condition: &Condition) -> &str {
         "ProbeFailed" => "The Kubernetes API failed its health check.",
         "Suspended" => "The cluster is suspended.",
         "UpToDate" => "Changes reach the archive within seconds.",
+        "Copied" => "Every volume has a recent copy.",
         "Restoring" => "The cluster's objects are being loaded from the archive.",
         _ if condition.message.is_empty() => &condition.reason,
         _ => &condition.message,

@@ -106,6 +106,8 @@ pub fn router() -> Router<App> {
         .route("/clusters/{name}/backups", Cluster(Viewer), get(backups::page))
         .route("/clusters/{name}/restore", Cluster(Admin), get(backups::restore::page).post(backups::restore::submit))
         .route("/clusters/{name}/restore-namespace", Cluster(Admin), get(backups::namespace::page).post(backups::namespace::submit))
+        .route("/clusters/{name}/volume-copies", Cluster(Admin), get(backups::volumes::history))
+        .route("/clusters/{name}/backup-volumes", Cluster(Admin), post(backups::volumes::copy))
         .route("/clusters/{name}/clone", Cluster(Admin), get(backups::clone::page).post(backups::clone::submit))
         .route("/clusters/{name}/release", Cluster(Admin), post(backups::clone::release))
         .route("/deleted-clusters", Somewhere(Viewer), get(backups::deleted::list))

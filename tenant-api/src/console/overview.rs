@@ -4,7 +4,7 @@ use axum::extract::{Path, Query};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
-use wheelhouse_kinds::fleet::conditions::{WITHIN_LIMITS, WITHIN_QUOTA};
+use wheelhouse_kinds::fleet::conditions::{VOLUMES_COPIED, WITHIN_LIMITS, WITHIN_QUOTA};
 use wheelhouse_kinds::fleet::limits::Limit;
 use wheelhouse_kinds::fleet::{Cluster, NodeGroup, Role};
 
@@ -176,6 +176,9 @@ fn issues(cluster: &PublicCluster, contents: &Contents, groups: &[NodeGroup]) ->
     }
     if super::backups::archived(cluster).is_some_and(|archived| archived.status == "False") {
         add(Health::Waiting, "Backups".into(), "The archive is behind".into(), format!("/clusters/{}/backups", cluster.name));
+    }
+    if let Some(copies) = cluster.conditions.iter().find(|found| found.type_ == VOLUMES_COPIED && found.status == "False") {
+        add(Health::Waiting, "Copies of volumes".into(), copies.message.clone(), format!("/clusters/{}/backups", cluster.name));
     }
     for limit in cluster.conditions.iter().filter(|found| [WITHIN_QUOTA, WITHIN_LIMITS].contains(&found.type_.as_str()) && found.status == "False") {
         add(Health::Failing, "Limit reached".into(), limit.message.clone(), "#limits".into());

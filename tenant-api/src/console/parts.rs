@@ -101,6 +101,7 @@ pub fn done(code: Option<&str>) -> Markup {
         Some("range-added") => "The pod range was added.",
         Some("access-changed") => "The change was saved.",
         Some("released") => "The cluster was released.",
+        Some("copying") => "The volumes are being copied.",
         Some("protected") => "Deletion protection is on.",
         Some("unprotected") => "Deletion protection is off.",
         Some("group-made") => "The node group was created.",

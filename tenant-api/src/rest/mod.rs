@@ -13,7 +13,7 @@ use wheelhouse_tenant_types::{AuditPage, Diff, DiffQuery, Export, ExportQuery, I
 use self::route::{Route, delete, get, patch, post, put};
 use crate::accounts::{identity_providers, members};
 use crate::auth::permission::Need::{Account, Any, Cluster, Open, Somewhere};
-use crate::clusters::backups::{clone, deleted, past, restore};
+use crate::clusters::backups::{clone, deleted, past, restore, volumes};
 use crate::clusters::{self, cluster_settings, import, upgrades, usage};
 use crate::credentials::{cluster_tokens, logins};
 use crate::logs::{audit, audit_policy, destinations};
@@ -105,6 +105,14 @@ pub(crate) fn all() -> Vec<Route> {
         post("/v1/clusters/{name}/backup/restore-objects", 200, past::restore_objects).named("restoreObjects", "Restore a namespace or kinds")
             .response::<RestoredObjects>().creates_nothing().needs(Cluster(Admin)),
         post("/v1/clusters/{name}/backup/undo", 200, past::undo).named("undoRequest", "Reverse one update or deletion")
+            .response::<RestoredObjects>().creates_nothing().needs(Cluster(Admin)),
+        get("/v1/clusters/{name}/backup/volumes", volumes::list).named("listVolumeBackups", "List the claims with their last copies")
+            .needs(Cluster(Viewer)),
+        post("/v1/clusters/{name}/backup/volumes", 202, volumes::copy).named("copyVolumes", "Copy one volume or all of them now")
+            .creates_nothing().needs(Cluster(Admin)),
+        get("/v1/clusters/{name}/backup/volume-copies", volumes::history).named("listVolumeCopies", "List the copies of one claim")
+            .needs(Cluster(Admin)),
+        post("/v1/clusters/{name}/backup/restore-volumes", 200, volumes::restore).named("restoreVolumes", "Restore objects with their claims' files")
             .response::<RestoredObjects>().creates_nothing().needs(Cluster(Admin)),
         post("/v1/clusters/{name}/restore", 202, restore::post).named("restoreCluster", "Restore a cluster in place").needs(Cluster(Admin)),
         post("/v1/clusters/{name}/release", 200, clone::release).named("releaseCluster", "Let a held cluster act outside itself").creates_nothing()

@@ -13,7 +13,7 @@ use axum::response::Response;
 use axum::routing::{self, MethodRouter};
 use serde_json::{Value, json};
 use utoipa::{IntoParams, ToSchema};
-use wheelhouse_tenant_types::{self as types, AuditQuery, CreatorQuery, MonthQuery, PageQuery, UserQuery, WaitQuery};
+use wheelhouse_tenant_types::{self as types, AuditQuery, ClaimQuery, CreatorQuery, MonthQuery, PageQuery, UserQuery, WaitQuery};
 
 use crate::auth::Caller;
 use crate::auth::permission::Need;
@@ -202,7 +202,7 @@ macro_rules! queries {
 }
 
 queries!(Page => PageQuery, Wait => WaitQuery, MetricsQuery => MetricsQuery, MonthQuery => MonthQuery);
-queries!(AuditQuery => AuditQuery, CreatorQuery => CreatorQuery, UserQuery => UserQuery, OptionalPage => OptionalPage);
+queries!(ClaimQuery => ClaimQuery, AuditQuery => AuditQuery, CreatorQuery => CreatorQuery, UserQuery => UserQuery, OptionalPage => OptionalPage);
 
 impl<T: ToSchema> Part for Sent<T> {
     fn describe(route: Route) -> Route {

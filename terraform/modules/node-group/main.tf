@@ -168,7 +168,8 @@ resource "aws_launch_template" "node" {
   tags                   = local.tags
 
   user_data = base64encode(templatefile("${path.module}/templates/node.sh.tftpl", {
-    script = file("${path.module}/files/wheelhouse-instance")
+    script         = file("${path.module}/files/wheelhouse-instance")
+    install_restic = var.install_restic
     settings = {
       METADATA_URL   = var.metadata_url
       REGION         = local.region

@@ -48,6 +48,13 @@ variable "replace_automatically" {
   nullable    = false
 }
 
+variable "install_restic" {
+  description = "Installs restic, which copies of volumes need. Changing it replaces the nodes, and that erases their `node-disk` volumes."
+  type        = bool
+  default     = false
+  nullable    = false
+}
+
 variable "disk_gib" {
   description = "Size of the root volume in GiB."
   type        = number

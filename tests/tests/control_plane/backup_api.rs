@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use wheelhouse_tests::console::{Console, hidden_value};
 use wheelhouse_tests::{Answer, Https, Request, Service, Tenant, until};
 
 const SOON: Duration = Duration::from_secs(120);
@@ -248,36 +249,6 @@ impl Owner {
         let ended = |cluster: &Value| cluster["restore"]["phase"] != "Running" && cluster["state"] == "Ready";
         until("the restore ends", SOON, || Some(self.cluster(name)).filter(ended))["restore"].clone()
     }
-}
-
-/// A signed-in browser without scripts.
-struct Console(Https);
-
-impl Console {
-    fn sign_in(api: &Https) -> Self {
-        let key = api.headers.iter().find_map(|header| header.strip_prefix("Authorization: Bearer ")).expect("a key");
-        let with_cookies = |answer: &Answer| {
-            let cookies: Vec<&str> = answer.headers["set-cookie"].iter().filter_map(|cookie| cookie.split(';').next()).collect();
-            Https { headers: vec!["Accept: text/html".into(), format!("Cookie: {}", cookies.join("; "))], ..api.anonymous() }
-        };
-        let page = api.anonymous().get("/sign-in");
-        let form = Request::form("/sign-in", &[("key", key), ("idempotency-key", hidden_value(&page, "idempotency-key"))]);
-        Self(with_cookies(&with_cookies(&page).send(&form)))
-    }
-
-    fn get(&self, path: &str) -> Answer {
-        self.0.get(path)
-    }
-
-    fn submit(&self, action: &str, fields: &[(&str, &str)]) -> Answer {
-        let page = self.get("/new-cluster");
-        self.0.send(&Request::form(action, &[fields, &[("idempotency-key", hidden_value(&page, "idempotency-key"))]].concat()))
-    }
-}
-
-fn hidden_value<'a>(page: &'a Answer, name: &str) -> &'a str {
-    let (_, rest) = page.body.split_once(&format!(r#"type="hidden" name="{name}" value=""#)).unwrap_or_else(|| panic!("no {name}: {page:?}"));
-    rest.split('"').next().unwrap_or_default()
 }
 
 fn post(client: &Https, path: &str, body: Value) -> Answer {

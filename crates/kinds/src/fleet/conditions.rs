@@ -26,6 +26,8 @@ pub const DEGRADED: &str = "Degraded";
 
 /// The cluster's changes reach its archive in time. Absent if the service has no archive.
 pub const ARCHIVED: &str = "Archived";
+/// Each node-disk volume has a recent copy. Present only while the cluster runs with the setting `volumeBackups`.
+pub const VOLUMES_COPIED: &str = "VolumesCopied";
 
 /// Why a condition is what it is.
 pub mod reason {
@@ -33,6 +35,10 @@ pub mod reason {
     pub const UP_TO_DATE: &str = "UpToDate";
     /// Uploads fail or cannot keep up; the message says since when and why.
     pub const BEHIND: &str = "Behind";
+    /// Each volume has a copy, and none is late.
+    pub const COPIED: &str = "Copied";
+    /// A volume waits for its first copy, or no leader has reported.
+    pub const AWAITING_COPY: &str = "AwaitingCopy";
     /// The cluster's state is being loaded from an archive.
     pub const RESTORING: &str = "Restoring";
     /// The cluster's first state cannot be loaded; the message says why.

@@ -35,6 +35,7 @@ pub(crate) mod prelude;
 pub(crate) mod protection;
 pub(crate) mod ratchet;
 pub mod reconciler;
+pub mod refill;
 pub mod restore;
 pub mod review_versions;
 pub mod scale;

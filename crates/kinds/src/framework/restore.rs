@@ -14,6 +14,7 @@ use super::backup::remove;
 use super::cluster_state::ApiResult;
 use super::deletion::Propagation;
 use super::kind::KindInfo;
+use super::refill::Refiller;
 pub use super::status::has_condition;
 
 /// Where a kind departs from the generic restore.
@@ -44,6 +45,8 @@ pub struct Restore {
     pub mounts: fn(object: &Value, claim: &str) -> bool,
     /// Set for a kind that stands for data.
     pub missing_data: Option<FindMissingData>,
+    /// Set if that data has copies.
+    pub refiller: Option<&'static Refiller>,
     pub adapt: Adapt,
     /// Takes fields from the object that was deleted to make room.
     pub inherit: fn(object: &mut Value, replaced: &Value),
@@ -77,6 +80,7 @@ impl Restore {
         awaits: None,
         mounts: |_, _| false,
         missing_data: None,
+        refiller: None,
         adapt: |_, _, _| Ok(None),
         inherit: |_, _| {},
         reconnect: |_, _| Reconnection::default(),

@@ -1,4 +1,4 @@
-//! What is done to a cluster besides serving its requests: backups, imports, upgrades, usage history, scrapes and etcd snapshots.
+//! What is done to a cluster besides serving its requests: backups, copies of volumes, imports, upgrades, usage history, scrapes and etcd snapshots.
 //!
 //! The API server authorizes a request, and calls this crate with the [parts](Cluster) that the work needs.
 //!
@@ -13,5 +13,6 @@ mod parts;
 pub mod scrape;
 pub mod usage_history;
 pub mod version;
+pub mod volume_copies;
 
 pub use parts::{Catalogues, Cluster, Reply};

@@ -1,6 +1,7 @@
 //! What the host adds to an API server.
 
 pub mod downloads;
+pub mod volumes;
 
 use std::sync::{Arc, OnceLock};
 
@@ -28,6 +29,7 @@ pub struct Hooks {
     pub past: OnceLock<Arc<dyn Past>>,
     pub routes: OnceLock<Arc<dyn HostRoutes>>,
     pub downloads: OnceLock<Arc<dyn Downloads>>,
+    pub(crate) volumes: OnceLock<volumes::Volumes>,
     pub scrape_source: OnceLock<Box<dyn Source>>,
 }
 

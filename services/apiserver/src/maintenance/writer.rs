@@ -61,12 +61,19 @@ impl Registry for Writer<'_> {
         self.read_back(resource, &written?)
     }
 
+    async fn replace(&self, resource: &Arc<Resource>, object: &Value, live: &Value, dry_run: bool) -> Answer<Value> {
+        let write = Write::new(self, &Method::PUT, resource, object);
+        let written = restore::replace(&write.call(), live.uid(), dry_run).await;
+        write.record(&written, 200, dry_run);
+        self.read_back(resource, &written?)
+    }
+
     async fn delete(&self, resource: &Arc<Resource>, live: &Value, propagation: Propagation) -> Answer<()> {
-        let options = DeleteOptions { uid: Some(live.uid().to_owned()), propagation: Some(propagation), ..Default::default() };
-        let write = Write::new(self, &Method::DELETE, resource, live);
-        let deleted = delete::remove(&write.call(), live.name(), &options).await;
-        write.record(&deleted, 200, false);
-        deleted.map(drop)
+        self.remove(resource, live, DeleteOptions { propagation: Some(propagation), ..Default::default() }).await
+    }
+
+    async fn force_delete(&self, resource: &Arc<Resource>, live: &Value) -> Answer<()> {
+        self.remove(resource, live, DeleteOptions { grace_period_seconds: Some(0), ..Default::default() }).await
     }
 
     async fn admit(&self, resource: &Arc<Resource>, object: &Value) -> Answer<()> {
@@ -91,6 +98,13 @@ impl Registry for Writer<'_> {
 }
 
 impl Writer<'_> {
+    async fn remove(&self, resource: &Arc<Resource>, live: &Value, options: DeleteOptions) -> Answer<()> {
+        let write = Write::new(self, &Method::DELETE, resource, live);
+        let deleted = delete::remove(&write.call(), live.name(), &DeleteOptions { uid: Some(live.uid().to_owned()), ..options }).await;
+        write.record(&deleted, 200, false);
+        deleted.map(drop)
+    }
+
     fn read_back(&self, resource: &Resource, written: &Written) -> Answer<Value> {
         self.revision.fetch_max(written.revision, Ordering::Relaxed);
         read(resource, Item { revision: written.revision, value: &written.value })

@@ -33,6 +33,20 @@ pub async fn create(call: &Call<'_>, keeps_status: bool, dry_run: bool) -> Answe
     create::insert(call, &valid, dry_run).await
 }
 
+/// Creates the object of the body in place of the one with the uid `replaced`, in one write and whatever its finalizers. To a watcher that is
+/// the same as a deletion and a creation that it has missed. The kind must have no allocator.
+pub async fn replace(call: &Call<'_>, replaced: &str, dry_run: bool) -> Answer<Written> {
+    let (object, uid) = decode_new(call)?;
+    let valid = &create::prepare(call, object, dry_run, 0, Some(&uid)).await?;
+    guaranteed_update(call, call.target(), dry_run, |current, snapshot| async move {
+        let current = current.filter(|current| current.object.uid() == replaced).ok_or_else(|| call.target().conflict())?;
+        let admitted = call.admit_validating(valid.mutated, Operation::Create, &valid.object, None, dry_run).await?;
+        let extras = call.quota().charge(&valid.object, Some(&current.object), &snapshot)?;
+        Ok(Decision::commit(admitted, Effect::Update, Arc::clone(&valid.object), extras))
+    })
+    .await
+}
+
 /// Runs admission and validation for a create, as a dry run, whether or not the name is taken.
 pub async fn admit(call: &Call<'_>) -> Answer<()> {
     let (object, uid) = decode_new(call)?;

@@ -12,6 +12,7 @@ mod restore;
 mod restore_data;
 mod restore_kinds;
 mod token_secrets;
+mod transfers;
 
 use std::ops::Deref;
 use std::sync::Arc;

@@ -9,6 +9,7 @@ use wheelhouse_archive::{Archive, Bucket, Recalled, Selection};
 use wheelhouse_base::{Moment, Point, Revision, Timestamp};
 use wheelhouse_kinds::fleet::annotations::UNDELETED;
 use wheelhouse_kinds::fleet::cluster::backup::{Origin, OriginKind};
+use wheelhouse_kinds::fleet::cluster::settings::table::FILL_VOLUMES;
 use wheelhouse_mvcc::{Command, Txn};
 use wheelhouse_schema::Minor;
 
@@ -121,6 +122,9 @@ impl Restorer<'_> {
         let Recalled { point, state, .. } = archive.recall(moment, &Selection::default()).await.map_err(for_tenant)?;
         let select = if origin.kind == OriginKind::Clone { rules::clone } else { rules::recovery };
         let mut wanted = self.replica.server.cpu().compute("archive", || select(&state)).await;
+        if origin.kind == OriginKind::Clone && self.replica.settings.borrow().read(&FILL_VOLUMES) {
+            self.replica.server.cpu().compute("archive", || rules::fill_claims(&mut wanted, &state)).await;
+        }
         let of_groups = self.replica.server.cpu().compute("archive", || rules::nodes_of_groups(&wanted)).await;
         if !of_groups.is_empty() && self.own_annotation(UNDELETED).await == Some(origin.id()) {
             // Their machines ended with the cluster. The garbage collectors remove their pods and Leases.

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use bytes::Bytes;
 use serde_json::{Value, json};
-use wheelhouse_base::Revision;
+use wheelhouse_kinds::core::persistentvolume::copies::{self, CopyId};
 use wheelhouse_kinds::core::persistentvolume::trash;
 use wheelhouse_kinds::core::persistentvolumeclaim::backup::{Fate, fate, unbind, volume_name};
 use wheelhouse_meta::object::Object;
@@ -51,13 +51,28 @@ pub fn reconcile(records: &mut Records, past: &Snapshot) -> Vec<String> {
     let bound: HashMap<Bytes, &str> = bound.filter_map(|(_, volume)| Some((VOLUMES.claim_key(volume)?, volume.name()))).collect();
     let mut warnings = Vec::new();
     for (key, claim) in objects(records, VOLUMES.claims) {
-        let warning = reconnect(records, &key, &claim, bound.get(&key).copied(), past.revision());
+        let warning = reconnect(records, &key, &claim, bound.get(&key).copied(), past);
         warnings.extend(warning.map(|warning| format!("claim {}/{}: {warning}", claim.namespace(), claim.name())));
     }
     for storage in [VOLUMES, SNAPSHOTS] {
         storage.retain_unclaimed(records);
     }
     warnings
+}
+
+/// The claims in `records` must be unbound.
+pub fn fill_from_copies(records: &mut Records, past: &Snapshot) {
+    for record in past.records(&KeyRange::prefix(VOLUMES.claims)) {
+        if let Some(copy) = copy_in(past, &Record::of(record).object()) {
+            records.entry(record.key.clone()).and_modify(|claim| claim.edit(|claim| copy.fill(claim)));
+        }
+    }
+}
+
+/// The newest copy of a past claim's data.
+fn copy_in(past: &Snapshot, claim: &Value) -> Option<CopyId> {
+    let volume = volume_name(claim).and_then(|name| past.get(&volume_key(name))).map(|record| Record::of(record).object());
+    copies::last_of(claim, volume.as_ref())
 }
 
 /// Whether a past volume is gone, its claim returns, and its node has the files or cannot say.
@@ -71,7 +86,7 @@ fn returns_from_trash(records: &Records, volume: &Value) -> bool {
 }
 
 /// `successor` is the volume that is bound to a claim of this name now.
-fn reconnect(records: &mut Records, key: &Bytes, claim: &Value, successor: Option<&str>, moment: Revision) -> Option<String> {
+fn reconnect(records: &mut Records, key: &Bytes, claim: &Value, successor: Option<&str>, past: &Snapshot) -> Option<String> {
     // Skip claims that name a volume but were not bound yet; the binder handles them.
     let name = volume_name(claim).filter(|_| claim.annotation("pv.kubernetes.io/bind-completed").is_some())?;
     let volume = records.get(&volume_key(name)).map(Record::object);
@@ -94,13 +109,15 @@ fn reconnect(records: &mut Records, key: &Bytes, claim: &Value, successor: Optio
         }
         (Fate::VolumeGone | Fate::VolumeTaken(_), None) => {
             // Provisioners name a volume after this uid, and an empty one must not pass for the old one.
-            let digest = wheelhouse_pki::sha256_hex(format!("{}@{moment}", claim.uid()).as_bytes());
+            let digest = wheelhouse_pki::sha256_hex(format!("{}@{}", claim.uid(), past.revision()).as_bytes());
             let uid = uuid::Uuid::try_parse(&digest[..32]).expect("32 hexadecimal digits are a UUID");
+            let copy = copy_in(past, claim);
             records.get_mut(key)?.edit(|claim| {
                 unbind(claim);
                 claim["metadata"]["uid"] = uid.to_string().into();
+                copy.iter().for_each(|copy| copy.fill(claim));
             });
-            warning
+            copy.map(|_| format!("its volume {name:?} is not available, so it waits for the files of its last copy before that moment")).or(warning)
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Restores, clones and last uploads, against a store and a bucket in memory.
 
 mod probing;
-mod world;
+pub mod world;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -81,6 +81,10 @@ impl World {
     pub fn set_bucket_away(&self, is_away: bool) {
         self.objects.faults.lock().failures = f64::from(is_away);
     }
+
+    pub fn lock_bucket(&self) {
+        self.objects.is_locked.store(true, std::sync::atomic::Ordering::Relaxed);
+    }
 }
 
 impl MemoryGroup {

@@ -7,6 +7,7 @@ mod export;
 mod objects;
 mod restore;
 mod stream;
+mod volumes;
 
 use wheelhouse_tenant_client::types::{Cluster, ClusterPatch, Moment, ObjectName, RestorePhase, Span};
 
@@ -27,7 +28,9 @@ const SPAN_COLUMNS: [output::Column<Span>; 3] = [
 
 pub async fn run(api: &Api, output: Output, command: Command) -> Result<(), CliError> {
     match command {
-        Command::Backups(ClusterName { name }) => return list(api, output, &name).await,
+        Command::Backups(args) if args.volumes => return volumes::list(api, output, &args).await,
+        Command::Backups(args) => return list(api, output, &args.name).await,
+        Command::BackupVolumes(args) => return volumes::copy(api, output, args).await,
         Command::Restore(args) if args.namespace.is_some() || !args.kinds.is_empty() || args.request.is_some() => {
             return objects::run(api, output, args).await;
         }

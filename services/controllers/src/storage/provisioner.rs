@@ -4,6 +4,7 @@
 //! scheduler selects a node -> "create" on the Node -> "created" -> PersistentVolume
 //! claim deleted, volume Released, policy Delete -> "delete" on the Node -> "deleted" -> PersistentVolume removed
 //! claim restored, volume in the node's trash -> "create" -> "created" -> PersistentVolume
+//! claim names a copy, scheduler selects a node -> "restore" -> "created" -> PersistentVolume
 //! ```
 //!
 //! A missing PersistentVolume never deletes data: only a Released one does. Each volume has its own key, so one that fails delays no other.
@@ -13,6 +14,7 @@ use std::collections::BTreeSet;
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim};
 use k8s_openapi::api::storage::v1::StorageClass;
 use serde_json::json;
+use wheelhouse_kinds::core::persistentvolume::copies::protocol::{self, RESTORE};
 use wheelhouse_kinds::core::persistentvolume::matching::class_of;
 use wheelhouse_kinds::core::persistentvolume::node_disk::{self, PROVISIONER, Request, Step};
 use wheelhouse_kinds::core::persistentvolume::trash::{self, ERASE_PREFIX, NODE_ANNOTATION};
@@ -49,7 +51,8 @@ impl Reconciler for NodeDiskProvisioner {
     fn reconcile(&self, key: &Key, view: &View, cx: &Context<'_>, (): &mut ()) -> Plan {
         let node = view.record(&NODES, &Key::cluster(key.namespace.clone())).map(|node| &**node);
         let request = node.and_then(|node| node_disk::requests(&node.meta).get(&*key.name).copied());
-        let mut planner = Planner { key, view, node, request, erases_now: false, plan: Plan::default() };
+        let restore = node.and_then(|node| protocol::restores(&node.meta).get(&*key.name).copied());
+        let mut planner = Planner { key, view, node, request, restore, asks_restore: false, erases_now: false, plan: Plan::default() };
         let next = match view.record(&VOLUMES, &Key::cluster(key.name.clone())) {
             Some(record) if volume_key(record).as_ref() == Some(key) => record.typed().and_then(|volume| planner.reclaim(&volume)),
             Some(_) => planner.discard(),
@@ -72,6 +75,7 @@ fn volume_key(volume: &Record) -> Option<Key> {
 fn node_keys(view: &View, change: &ObjectChange) -> Vec<Key> {
     let node = &change.reference.key.name;
     let requested = change.old.iter().chain(&change.new).flat_map(|side| node_disk::requests(&side.meta).into_keys());
+    let requested = requested.chain(change.old.iter().chain(&change.new).flat_map(|side| protocol::restores(&side.meta).into_keys()));
     let mut keys: Vec<Key> = requested.map(|volume| Key::new(node.clone(), volume)).collect();
     let [before, after] = [&change.old, &change.new].map(|side| side.iter().flat_map(|side| trash::listed(&side.meta)).collect::<BTreeSet<_>>());
     keys.extend(before.symmetric_difference(&after).map(|volume| Key::new(node.clone(), *volume)));
@@ -89,6 +93,10 @@ struct Planner<'a> {
     view: &'a View,
     node: Option<&'a Record>,
     request: Option<Request<'a>>,
+    /// Set while the node is asked for a restore, which is not a [`Step`]. It has the reason why the last attempt failed.
+    restore: Option<Option<&'a str>>,
+    /// Replaces the next step.
+    asks_restore: bool,
     erases_now: bool,
     plan: Plan,
 }
@@ -129,6 +137,10 @@ impl Planner<'_> {
         if let Some(error) = self.request.and_then(|request| request.error).or(refusal) {
             self.plan.events.push(warning(format!("failed to create the volume on node {}: {error}", node.key.name)));
         }
+        if self.step() != Some(Step::Created) && !is_restored && volume::is_filled_from_copy(&claim) {
+            self.ask_restore(&claim, &node.key.name);
+            return None;
+        }
         if self.step() != Some(Step::Created) {
             return Some(Step::Create);
         }
@@ -138,6 +150,16 @@ impl Planner<'_> {
             self.plan.events.push(EventNote::about::<PersistentVolumeClaim>(&claim.metadata, EventType::Normal, "ProvisioningSucceeded", message));
         }
         Some(Step::Created)
+    }
+
+    fn ask_restore(&mut self, claim: &PersistentVolumeClaim, node: &str) {
+        self.asks_restore = true;
+        let (kind, reason, message) = match self.restore {
+            None => (EventType::Normal, "Restoring", format!("Asked node {node} to restore the copy")),
+            Some(Some(error)) => (EventType::Warning, "ProvisioningFailed", format!("failed to restore the copy on node {node}: {error}")),
+            Some(None) => return,
+        };
+        self.plan.events.push(EventNote::about::<PersistentVolumeClaim>(&claim.metadata, kind, reason, message));
     }
 
     /// Cleans up after a request that no claim needs any more.
@@ -202,9 +224,11 @@ impl Planner<'_> {
     }
 
     fn finish(mut self, next: Option<Step>) -> Plan {
-        if let Some(node) = self.node.filter(|_| next != self.step()) {
+        let word = |restores: bool, step: Option<Step>| if restores { Some(RESTORE) } else { step.map(Step::as_str) };
+        let next = word(self.asks_restore, next);
+        if let Some(node) = self.node.filter(|_| next != word(self.restore.is_some(), self.step())) {
             // No resourceVersion: requests for different volumes would conflict, and each request is idempotent.
-            let mut annotations = json!({node_disk::request_key(&self.key.name): next.map(Step::as_str)});
+            let mut annotations = json!({node_disk::request_key(&self.key.name): next});
             if self.erases_now || trash::to_erase(&node.meta).any(|name| name == &*self.key.name) {
                 annotations[format!("{ERASE_PREFIX}{}", self.key.name)] = json!(self.erases_now.then_some("true"));
             }

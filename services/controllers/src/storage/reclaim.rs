@@ -1,12 +1,11 @@
 //! Decides whether a node-disk volume may be deleted.
 
 use k8s_openapi::api::core::v1::PersistentVolume;
-use wheelhouse_kinds::core::persistentvolume::trash::NODE_ANNOTATION;
+use wheelhouse_kinds::core::persistentvolume::trash::{KEEP_ANNOTATION, NODE_ANNOTATION};
 use wheelhouse_kinds::validation::text;
 use wheelhouse_kinds::view::View;
 
 use super::annotation;
-use super::volume::KEEP_ANNOTATION;
 
 /// Permission to ask a node to delete a volume. Only [`permit`] creates it.
 #[derive(Clone, Copy)]

@@ -102,6 +102,19 @@ fn volume_is_created_after_its_directory() {
 }
 
 #[test]
+fn claim_that_names_a_copy_never_gets_an_empty_volume() {
+    let source = json!({"apiGroup": "storage.wheelhouse.dev", "kind": "VolumeCopy", "name": "system.pvc-old.1.2"});
+    let filled = with(claim(), json!({"spec": {"dataSource": source, "dataSourceRef": source}}));
+    for step in [None, Some("create"), Some("deleted")] {
+        assert_eq!(provision("a", &[class(), filled.clone(), node("a", step)]), [request("a", Some("restore"))], "{step:?}");
+    }
+    let failed = plan(&NodeDiskProvisioner, &Key::new("a", "pvc-c1"), &[class(), filled.clone(), node("a", Some("restore: no room"))]);
+    assert!(failed.operations.is_empty() && failed.events[0].message.ends_with("on node a: no room"));
+    assert_eq!(provision("a", &[class(), filled, node("a", Some("created"))])[0]["kind"], "PersistentVolume");
+    assert_eq!(provision("a", &[class(), node("a", Some("restore"))]), [request("a", None)], "the claim is gone");
+}
+
+#[test]
 fn replies_of_another_node_affect_neither_claim_nor_volume() {
     assert_eq!(provision("b", &[class(), claim(), node("b", Some("created"))]), [request("b", Some("discard"))]);
     assert_eq!(provision("b", &[volume("Released"), node("b", Some("deleted"))]), [request("b", None)]);

@@ -3,9 +3,10 @@
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use k8s_openapi::api::storage::v1::StorageClass;
 use serde_json::{Value, json};
+use wheelhouse_kinds::core::persistentvolume::copies::{SOURCE_GROUP, SOURCE_KIND};
 use wheelhouse_kinds::core::persistentvolume::matching::class_of;
 use wheelhouse_kinds::core::persistentvolume::node_disk::{DIRECTORY_ANNOTATION, PROVISIONER, volume_name};
-use wheelhouse_kinds::core::persistentvolume::trash::NODE_ANNOTATION;
+use wheelhouse_kinds::core::persistentvolume::trash::{KEEP_ANNOTATION, NODE_ANNOTATION};
 use wheelhouse_kinds::validation::text;
 use wheelhouse_kinds::view::Record;
 
@@ -13,8 +14,6 @@ use super::annotation;
 
 /// Keeps the PersistentVolume until its directory is reclaimed, even if a user deletes it before its claim.
 pub(super) const FINALIZER: &str = "storage.wheelhouse.dev/reclaim";
-/// PersistentVolume annotation. With `false`, the volume bypasses its node's trash.
-pub(super) const KEEP_ANNOTATION: &str = "storage.wheelhouse.dev/keep-deleted";
 /// The StorageClass parameter that sets [`KEEP_ANNOTATION`].
 const KEEP_PARAMETER: &str = "keepDeleted";
 const HOSTNAME: &str = "kubernetes.io/hostname";
@@ -30,11 +29,16 @@ pub(super) fn unsupported(claim: &PersistentVolumeClaim, class: &StorageClass) -
         (class.mount_options.as_ref().is_some_and(|all| !all.is_empty()), "mountOptions"),
         (is_shared, "access from several nodes; use ReadWriteOnce or ReadWriteOncePod"),
         (text(&spec.volume_mode) == "Block", "volumeMode Block"),
-        (spec.data_source.is_some() || spec.data_source_ref.is_some(), "a dataSource"),
+        ((spec.data_source.is_some() || spec.data_source_ref.is_some()) && !is_filled_from_copy(claim), "a dataSource"),
         (spec.selector.is_some(), "a selector"),
         (!text(&spec.volume_attributes_class_name).is_empty(), "a volumeAttributesClassName"),
     ];
     features.into_iter().find_map(|(is_used, feature)| is_used.then_some(feature))
+}
+
+pub(super) fn is_filled_from_copy(claim: &PersistentVolumeClaim) -> bool {
+    let source = claim.spec.as_ref().and_then(|spec| spec.data_source_ref.as_ref());
+    source.is_some_and(|source| text(&source.api_group) == SOURCE_GROUP && source.kind == SOURCE_KIND)
 }
 
 /// A volume that is pre-bound to the claim. `None` until the node has published its directory.

@@ -28,6 +28,7 @@ mod system_size;
 mod triggers;
 mod turns;
 mod upgrades;
+mod volume_copies;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -58,7 +58,10 @@ pub(super) fn report(subject: &Subject<'_>, decision: &Decision, cx: &Context<'_
     let within_limits = limits::within_limits(&status.usage, low_memory);
     conditions.retain(|condition| condition.type_ != WITHIN_LIMITS || within_limits.is_some());
     conditions.retain(|condition| condition.type_ != ARCHIVED || subject.has_archive());
-    for reading in [placed, progressing, readiness].into_iter().chain(degraded).chain(quota).chain(within_limits).chain(super::archiving::archived(subject)) {
+    let volumes = super::volume_copies::reading(subject, leader.map(|leader| &**leader));
+    conditions.retain(|condition| condition.type_ != conditions::VOLUMES_COPIED || volumes.is_some());
+    let optional = [degraded, quota, within_limits, super::archiving::archived(subject), volumes];
+    for reading in [placed, progressing, readiness].into_iter().chain(optional.into_iter().flatten()) {
         conditions::set(&mut conditions, reading, subject.cluster.generation(), subject.now);
     }
     status.conditions = conditions;
@@ -225,7 +228,7 @@ fn event(cluster: &Cluster, old: &[Condition], new: &[Condition]) -> Option<Even
         return Some(warning(cluster, &placed.reason, &placed.message));
     }
     let Some(ready) = turned(READY) else {
-        let behind = turned(ARCHIVED).filter(|archived| archived.status == "False");
+        let behind = [ARCHIVED, conditions::VOLUMES_COPIED].into_iter().filter_map(turned).find(|backup| backup.status == "False");
         return turned(DEGRADED).or(turned(WITHIN_QUOTA)).or(turned(WITHIN_LIMITS)).or(behind).map(|limit| warning(cluster, &limit.reason, &limit.message));
     };
     match ready.status.as_str() {

@@ -28,6 +28,7 @@ pub(super) enum Kind {
     NoSpareReplica,
     NearLimit,
     ArchiveBehind,
+    VolumeCopyBehind,
     NodeGroupBlocked,
     KeyExpiring,
 }
@@ -54,8 +55,15 @@ pub(super) struct Observation {
 }
 
 impl Kind {
-    pub const ALL: [Self; 6] =
-        [Self::ClusterDown, Self::NoSpareReplica, Self::NearLimit, Self::ArchiveBehind, Self::NodeGroupBlocked, Self::KeyExpiring];
+    pub const ALL: [Self; 7] = [
+        Self::ClusterDown,
+        Self::NoSpareReplica,
+        Self::NearLimit,
+        Self::ArchiveBehind,
+        Self::VolumeCopyBehind,
+        Self::NodeGroupBlocked,
+        Self::KeyExpiring,
+    ];
 
     pub fn name(self) -> &'static str {
         match self {
@@ -63,6 +71,7 @@ impl Kind {
             Self::NoSpareReplica => "NoSpareReplica",
             Self::NearLimit => "NearLimit",
             Self::ArchiveBehind => "ArchiveBehind",
+            Self::VolumeCopyBehind => "VolumeCopyBehind",
             Self::NodeGroupBlocked => "NodeGroupBlocked",
             Self::KeyExpiring => "KeyExpiring",
         }
@@ -144,6 +153,12 @@ impl Kind {
                 let degraded = find(DEGRADED).filter(|_| !has_spare);
                 degraded.map_or(Finding::Absent("the cluster tolerates a failure again"), |degraded| present("has no spare replica", degraded))
             }
+            Self::VolumeCopyBehind => match find(conditions::VOLUMES_COPIED) {
+                Some(copied) if copied.status == "False" => present("is behind with the copies of its volumes", copied),
+                Some(copied) if copied.status != "True" => Finding::Unknown,
+                Some(_) => Finding::Absent("all volumes have their copies"),
+                None => Finding::Absent("the cluster no longer copies its volumes"),
+            },
             Self::NearLimit => {
                 let nearest = [WITHIN_QUOTA, WITHIN_LIMITS].into_iter().filter_map(find).min_by_key(|limit| limit.status == "True");
                 nearest.map_or(Finding::Absent("the cluster is below 80 % of its limits"), |limit| present("is near a limit", limit))

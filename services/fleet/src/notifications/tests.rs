@@ -152,6 +152,10 @@ fn each_problem_of_a_cluster_follows_its_condition() {
         (Kind::ArchiveBehind, vec![("Ready", "False", "Suspended"), ("Archived", "False", "Incomplete")], (0, 3), Some(true)),
         (Kind::ArchiveBehind, vec![down, ("Archived", "Unknown", "Unconfirmed")], (0, 3), None),
         (Kind::ArchiveBehind, vec![ready], (3, 3), Some(false)),
+        (Kind::VolumeCopyBehind, vec![ready, ("VolumesCopied", "False", "Behind")], (3, 3), Some(true)),
+        (Kind::VolumeCopyBehind, vec![ready, ("VolumesCopied", "Unknown", "AwaitingCopy")], (3, 3), None),
+        (Kind::VolumeCopyBehind, vec![ready, ("VolumesCopied", "True", "Copied")], (3, 3), Some(false)),
+        (Kind::VolumeCopyBehind, vec![ready], (3, 3), Some(false)),
     ];
     for (kind, conditions, voters, expected) in cases {
         let mut world = World::new();

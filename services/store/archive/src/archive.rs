@@ -28,7 +28,7 @@ pub struct Archive {
     pub(crate) bucket: Bucket,
     pub(crate) cluster: ClusterId,
     pub(crate) metrics: Metrics,
-    envelope: Arc<Envelope>,
+    pub(crate) envelope: Arc<Envelope>,
     cpu: CpuShare,
 }
 
@@ -43,6 +43,12 @@ impl Archive {
     #[must_use]
     pub fn charged_to(self, cpu: CpuShare, metrics: Metrics) -> Self {
         Self { cpu, metrics, ..self }
+    }
+
+    /// Another cluster's archive in the same bucket, read at this one's expense.
+    #[must_use]
+    pub fn of_other(&self, cluster: ClusterId, keys: &[[u8; 32]]) -> Self {
+        Self { cluster, envelope: Arc::new(Envelope::new(keys)), ..self.clone() }
     }
 
     pub fn catalog(&self) -> BoxFuture<'_, Result<Catalog, ArchiveError>> {

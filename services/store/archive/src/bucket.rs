@@ -15,6 +15,7 @@ use crate::canary::Canary;
 use crate::clock_jump::ClockJump;
 use crate::counted::{Counted, Requests};
 use crate::objects::{Objects, OpenError, Remote};
+use crate::repositories::{volumes_folder, volumes_marker};
 use crate::{ArchiveError, Catalog, Uplink};
 
 /// The 1 is the format of the layout.
@@ -177,9 +178,13 @@ impl Bucket {
         Ok(Catalog::of_listing(&folder, &self.objects.list(&folder).await?).founding())
     }
 
-    /// The size of a cluster's backups, from one listing.
+    /// The size of a cluster's backups, with the copies of its volumes.
     pub async fn archived_bytes(&self, cluster: &ClusterId) -> Result<u64, ArchiveError> {
-        Ok(self.objects.list(&cluster_folder(cluster)).await?.iter().map(|object| object.bytes).sum())
+        let (mut listed, marker) = (self.objects.list(&cluster_folder(cluster)).await?, volumes_marker(cluster));
+        if listed.iter().any(|object| object.name == marker) {
+            listed.extend(self.objects.list(&volumes_folder(cluster)).await?);
+        }
+        Ok(listed.iter().map(|object| object.bytes).sum())
     }
 
     /// The clusters whose keys are here.
@@ -195,7 +200,7 @@ impl Bucket {
 
     /// Deletes everything of a cluster. The keys go first, so that an interrupted purge leaves nothing that a recovery would adopt.
     pub async fn purge(&self, cluster: &ClusterId) -> Result<(), ArchiveError> {
-        for folder in [keys_folder(cluster), cluster_folder(cluster), format!("{AUDIT_FOLDER}/{cluster}")] {
+        for folder in [keys_folder(cluster), cluster_folder(cluster), volumes_folder(cluster), format!("{AUDIT_FOLDER}/{cluster}")] {
             self.delete_all(self.objects.list(&folder).await?.into_iter().map(|object| object.name).collect()).await?;
         }
         Ok(())

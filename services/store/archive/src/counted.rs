@@ -1,5 +1,6 @@
 //! Counts the requests to a bucket, which its store bills.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -52,6 +53,11 @@ impl Objects for Counted {
     async fn get(&self, name: &str) -> Result<Option<Bytes>, ArchiveError> {
         self.requests.get.fetch_add(1, Ordering::Relaxed);
         self.objects.get(name).await
+    }
+
+    async fn get_range(&self, name: &str, range: Range<u64>) -> Result<Option<Bytes>, ArchiveError> {
+        self.requests.get.fetch_add(1, Ordering::Relaxed);
+        self.objects.get_range(name, range).await
     }
 
     async fn list(&self, folder: &str) -> Result<Vec<Listed>, ArchiveError> {

@@ -8,6 +8,7 @@
 //!              conditional                               created twice, to test conditional writes
 //!              probe-<random>/object                     exists while a host tests the bucket
 //!              audit/<log>/…                             see `services/audit/log`
+//!              volumes/<cluster>/…                       see `repositories.rs`
 //!              keys/<cluster>/<time>-<fingerprints>      the cluster's keys, for the recovery key alone
 //!              cluster/<cluster>/<run>/base/<point>      the index of a whole state; written after its parts
 //!                                     /part/<point>/<n>  its records in key order
@@ -46,6 +47,7 @@ mod pending;
 mod probe;
 mod recall;
 mod recovery_key;
+mod repositories;
 mod retention;
 mod s3;
 mod shared_folder;
@@ -71,6 +73,7 @@ pub use pending::{CUT_AFTER, Urgency};
 pub use probe::Feature;
 pub use recall::{Recalled, Selection};
 pub use recovery_key::{InvalidKey, RecoveryKey, RecoveryPublicKey};
+pub use repositories::{Repository, RepositoryListing, ResticFile};
 pub use retention::Retention;
 pub use shortened::shortened;
 pub use tenant_bucket::{TenantBucket, TenantBucketError};

@@ -1,5 +1,6 @@
-//! The five requests that the archive makes, and their implementation on `object_store`.
+//! The requests that the archive makes, and their implementation on `object_store`.
 
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -47,6 +48,12 @@ pub trait Objects: Send + Sync + 'static {
     async fn create(&self, name: &str, body: Bytes) -> Result<bool, ArchiveError>;
 
     async fn get(&self, name: &str) -> Result<Option<Bytes>, ArchiveError>;
+
+    /// The part of an object that is within `range`, which must start inside it.
+    async fn get_range(&self, name: &str, range: Range<u64>) -> Result<Option<Bytes>, ArchiveError> {
+        let within = |body: &Bytes, offset: u64| usize::try_from(offset).unwrap_or(usize::MAX).min(body.len());
+        Ok(self.get(name).await?.map(|body| body.slice(within(&body, range.start.min(range.end))..within(&body, range.end))))
+    }
 
     /// Every object below a folder, in any order. Recent ones may be missing.
     async fn list(&self, folder: &str) -> Result<Vec<Listed>, ArchiveError>;
@@ -179,6 +186,11 @@ impl Objects for Remote {
         };
         let queue = if is_part(name) { &self.downloads } else { &self.requests };
         self.request(queue, name, get).await?.map(|body| body.ok_or_else(|| ArchiveError::damaged(name, "is too large"))).transpose()
+    }
+
+    async fn get_range(&self, name: &str, range: Range<u64>) -> Result<Option<Bytes>, ArchiveError> {
+        let range = range.start..range.end.min(range.start.saturating_add(MAX_OBJECT_BYTES as u64));
+        self.request(&self.downloads, name, |store, path| async move { store.get_range(&path, range).await }).await
     }
 
     async fn list(&self, folder: &str) -> Result<Vec<Listed>, ArchiveError> {

@@ -14,6 +14,7 @@ pub mod deleted;
 pub mod past;
 pub mod relay;
 pub mod restore;
+pub mod volumes;
 
 use std::time::Duration;
 

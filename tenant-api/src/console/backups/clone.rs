@@ -34,6 +34,7 @@ fn view(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fields, 
         form.card.form method="post" action={ "/clusters/" (cluster.name) "/clone" } {
             h2 { "Clone " (cluster.name) }
             p { "The clone gets its own keys, and none of this cluster's nodes, volumes or credentials. It is held until you release it." }
+            p { "A claim whose volume has been copied gets the files of its last copy before that moment, once the clone has a node." }
             (hidden(token))
             (trouble(problem, &["name", "from.at"]))
             (name_field("Name of the clone", &fields.name, problem))

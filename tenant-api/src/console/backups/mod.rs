@@ -7,6 +7,7 @@ pub mod deleted;
 mod moment;
 pub mod namespace;
 pub mod restore;
+pub mod volumes;
 
 use axum::extract::{Path, Query};
 use axum::response::Response;
@@ -16,6 +17,7 @@ use wheelhouse_base::{Point, Revision};
 use wheelhouse_kinds::fleet::cluster::backup::RestorePhase;
 use wheelhouse_kinds::fleet::{Role, conditions};
 use wheelhouse_kinds::time::micro_time;
+use wheelhouse_tenant_types::VolumeBackups;
 
 use self::moment::Picker;
 use super::cluster_list::Done;
@@ -36,8 +38,11 @@ const ACTIONS: [(&str, &str, &str); 3] = [
 
 pub async fn page(session: Session, Path(name): Path<String>, Query(after): Query<Done>) -> Result<Response, Problem> {
     let page = ClusterPage::find(&session, &name).await?;
-    let status = past::status(&session.app, &session.caller, &page.stored).await;
-    Ok(page.show("/backups", None, html! { (done(after.done.as_deref())) (view(&page.cluster, &status, page.role >= Some(Role::Admin))) }))
+    let Session { app, caller, .. } = &session;
+    let (status, copies) =
+        tokio::join!(past::status(app, caller, &page.stored), crate::clusters::backups::volumes::status(app, caller, &page.stored));
+    let token = (page.role >= Some(Role::Admin)).then_some(page.account.token.as_str());
+    Ok(page.show("/backups", None, html! { (done(after.done.as_deref())) (view(&page.cluster, &status, &copies, token)) }))
 }
 
 /// Renders a form from its token, its cluster, the moments to pick from, and what was submitted.
@@ -48,7 +53,8 @@ async fn form_page<F>(page: &ClusterPage<'_>, form: Form<F>, fields: &F, problem
     page.show("/backups", problem, form(&page.account.token, &page.cluster, &picker, fields, problem))
 }
 
-fn view(cluster: &PublicCluster, status: &Result<BackupStatus, Problem>, is_admin: bool) -> Markup {
+/// Only an admin has a `token`, and gets the forms.
+fn view(cluster: &PublicCluster, status: &Result<BackupStatus, Problem>, copies: &Result<VolumeBackups, Problem>, token: Option<&str>) -> Markup {
     if status.as_ref().is_ok_and(|status| !status.enabled) {
         return empty("No backups", html! { p { "This service has no archive. Ask the operator to set one up." } });
     }
@@ -62,14 +68,16 @@ fn view(cluster: &PublicCluster, status: &Result<BackupStatus, Problem>, is_admi
                     Err(problem) => (unread_in(cluster.state, problem)),
                 }
             }))
+            (titled("volumes", "Copies of volumes", volumes::view(cluster, copies, token.is_some())))
         }
         div.figures {
-            @for (path, title, description) in ACTIONS.into_iter().filter(|_| is_admin) {
+            @for (path, title, description) in ACTIONS.into_iter().filter(|_| token.is_some()) {
                 div.card.action {
                     p { (description) }
                     p { a.button href={ "/clusters/" (cluster.name) "/" (path) } { (title) "…" } }
                 }
             }
+            @if let Some(token) = token.filter(|_| copies.as_ref().is_ok_and(|copies| !copies.items.is_empty())) { (volumes::button(cluster, token)) }
         }
     }
 }
@@ -161,14 +169,19 @@ mod tests {
     #[test]
     fn failed_restore_shows_its_cause_while_the_cluster_is_unreadable() {
         let restore = PublicRestore { id: "a".into(), phase: RestorePhase::Failed, restored: None, message: "<b> is damaged".into() };
-        let page =
-            view(&PublicCluster { restore: Some(restore), ..PublicCluster::default() }, &Err(Problem::unavailable("down")), true).into_string();
+        let page = view(
+            &PublicCluster { restore: Some(restore), ..PublicCluster::default() },
+            &Err(Problem::unavailable("down")),
+            &Ok(VolumeBackups::default()),
+            Some("t"),
+        )
+        .into_string();
         assert!(page.contains("&lt;b&gt; is damaged") && page.contains("Nothing was changed"), "{page}");
     }
 
     #[test]
     fn service_without_an_archive_offers_no_restore() {
-        let page = view(&PublicCluster::default(), &Ok(BackupStatus::default()), true).into_string();
+        let page = view(&PublicCluster::default(), &Ok(BackupStatus::default()), &Ok(VolumeBackups::default()), Some("t")).into_string();
         assert!(page.contains("no archive") && !page.contains("href"), "{page}");
     }
 }

@@ -8,12 +8,14 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_base::Point;
 use wheelhouse_kinds::fleet::Cluster;
+use wheelhouse_tenant_types::RestoreVolumesRequest;
 
 use super::moment::{Choice, Picker};
 use super::{form_page, point};
 use crate::auth::Caller;
 use crate::clusters::PublicCluster;
 use crate::clusters::backups::past::{RestoreObjects, changes_since, put_back};
+use crate::clusters::backups::volumes;
 use crate::console::form::Submitted;
 use crate::console::frame::ClusterPage;
 use crate::console::parts::{Field, choice, count, data_table, field, hidden, shortened, trouble};
@@ -30,6 +32,11 @@ pub struct Fields {
     namespace: String,
     at: String,
     replace: bool,
+    volumes: bool,
+    /// Narrows the restore to one claim.
+    claim: String,
+    /// Only the page with a claim's copies sets it.
+    copy: String,
     /// Only the form below a preview sets it.
     apply: bool,
     #[serde(flatten)]
@@ -79,8 +86,19 @@ async fn run(app: &App, caller: &Caller, cluster: &Cluster, fields: &Fields) -> 
         return Err(Problem::invalid("namespace", "must not be empty"));
     }
     let at = fields.choice.required("at", &fields.at, app.clock.now())?.to_string();
-    let request = RestoreObjects { at, namespace: Some(namespace.to_owned()), kinds: Vec::new(), replace: fields.replace, dry_run: !fields.apply };
-    let mut report: Report = put_back(app, caller, cluster, request).await?.json().await?;
+    let claim = fields.claim.trim();
+    // A comma would select further kinds.
+    if claim.contains([',', '/']) {
+        return Err(Problem::invalid("claim", "must be the name of one claim, without its namespace"));
+    }
+    let kinds = Vec::from_iter((!claim.is_empty()).then(|| format!("pvc/{claim}")));
+    let request = RestoreObjects { at, namespace: Some(namespace.to_owned()), kinds, replace: fields.replace, dry_run: !fields.apply };
+    let relayed = if fields.volumes {
+        volumes::put_back(app, caller, cluster, RestoreVolumesRequest::new(request, Some(fields.copy.clone()).filter(|copy| !copy.is_empty()))).await
+    } else {
+        put_back(app, caller, cluster, request).await
+    };
+    let mut report: Report = relayed?.json().await?;
     if report.dry_run {
         // The preview is still of use if the diff is too large.
         let changes = changes_since(app, caller, cluster, report.at.revision, namespace).await.unwrap_or_default();
@@ -97,16 +115,21 @@ fn selection(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fie
     let hint = "It may have been deleted.";
     let namespace =
         Field { name: "namespace", label: "Namespace", value: &fields.namespace, hint, required: true, max: Some(63), ..Field::default() };
+    let hint = "Leave it empty to restore all objects of the namespace.";
+    let claim = Field { name: "claim", label: "Only this claim", value: &fields.claim, hint, max: Some(253), ..Field::default() };
     let options = [("false", "Leave them as they are"), ("true", "Delete and create them")];
+    let files = [("false", "Keep the present files"), ("true", "Take those of the last copies, and restart the pods")];
     html! {
         form.card.form method="post" action={ "/clusters/" (cluster.name) "/restore-namespace" } {
             h2 { "Restore a namespace" }
             p { "Its objects return to the moment that you choose. Objects created since then are kept." }
             (hidden(token))
-            (trouble(problem, &["namespace", "at"]))
+            (trouble(problem, &["namespace", "at", "claim"]))
             (field(&namespace, problem))
             (picker.view("at", &fields.at, &fields.choice, problem))
             (choice("replace", "Objects whose immutable fields differ", &options, &fields.replace.to_string(), problem))
+            (choice("volumes", "Files of volumes", &files, &fields.volumes.to_string(), problem))
+            (field(&claim, problem))
             div.buttons { button.primary type="submit" { "Preview" } a.button href={ "/clusters/" (cluster.name) "/backups" } { "Cancel" } }
         }
     }
@@ -142,6 +165,9 @@ fn outcome(token: &str, cluster: &PublicCluster, fields: &Fields, report: &Repor
                     // The revision, so that `latest` means the state that the preview showed.
                     input type="hidden" name="at" value=(report.at.revision);
                     input type="hidden" name="replace" value=(fields.replace);
+                    input type="hidden" name="volumes" value=(fields.volumes);
+                    input type="hidden" name="claim" value=(fields.claim);
+                    input type="hidden" name="copy" value=(fields.copy);
                     input type="hidden" name="apply" value="true";
                     div.buttons { button.danger type="submit" { "Restore " (count(changed, "object")) } a.button href=(back) { "Cancel" } }
                 }
@@ -160,7 +186,7 @@ fn table(rows: &[&Outcome]) -> Markup {
                 tr {
                     th scope="row" {
                         (shortened(&object.name))
-                        @if !object.message.is_empty() { p.hint { (shortened(&object.message)) } }
+                        @if !object.message.is_empty() { @for note in object.message.split("; ") { p.hint { (shortened(note)) } } }
                         @if !object.authors.is_empty() { p.hint { "Written since by " (shortened(&object.authors)) } }
                     }
                     td.state { span.pill.(if object.action == "Failed" { "bad" } else { "good" }) { (object.action) } }

@@ -24,6 +24,11 @@ run "fractional_drain_timeout" {
 
 run "defaults" {
   assert {
+    condition     = !strcontains(base64decode(aws_launch_template.node.user_data), "restic")
+    error_message = "New user data replaces the nodes of existing groups, and erases their volumes."
+  }
+
+  assert {
     condition     = aws_launch_template.node.metadata_options[0].instance_metadata_tags == "disabled"
     error_message = "Tags in instance metadata must be off, because tag keys contain a slash."
   }

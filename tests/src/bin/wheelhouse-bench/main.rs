@@ -13,6 +13,7 @@
 //!   identity   services of its own: removals, cluster tokens, a flood of logins, the public issuer with Vault, idle clusters with providers
 //!   visibility services of its own: the audit log's delay, cost and search, 200 kills, scrapes, usage, idle clusters
 //!   backup     services of its own: the archive's lag and cost, a clone, an export and a restore of a gigabyte
+//!   volumes    services of its own: copies of PostgreSQL under load and of a million files, and a restore on another node
 //!   console    a service of its own: the console's pages in Chromium
 //!   nodes      a service of its own: machines that join, pods that start on one of them, what the agent holds, commands in a pod, names
 //!   agents     a service of its own: two nodes' agents are upgraded under DNS queries and Service requests
@@ -58,6 +59,7 @@ mod terraform;
 mod upgrade;
 mod upstream;
 mod visibility;
+mod volumes;
 
 use std::process::ExitCode;
 
@@ -66,7 +68,7 @@ use tokio::runtime::Runtime;
 
 type Part = fn(&Runtime) -> Result<()>;
 
-const PARTS: [(&str, Part); 18] = [
+const PARTS: [(&str, Part); 19] = [
     ("clusters", clusters::run),
     ("api", api::run),
     ("grid", grid::run),
@@ -78,6 +80,7 @@ const PARTS: [(&str, Part); 18] = [
     ("identity", identity::run),
     ("visibility", visibility::run),
     ("backup", backup::run),
+    ("volumes", volumes::run),
     ("console", console::run),
     ("nodes", nodes::run),
     ("agents", agents::run),
@@ -88,7 +91,7 @@ const PARTS: [(&str, Part); 18] = [
 ];
 
 /// Each would take a plain `make bench` past half an hour.
-const ONLY_BY_NAME: [&str; 4] = ["backup", "grid", "life", "visibility"];
+const ONLY_BY_NAME: [&str; 5] = ["backup", "grid", "life", "visibility", "volumes"];
 
 fn main() -> ExitCode {
     // A thousand nodes are a thousand connections, here and in the servers, which get their limits from this process.

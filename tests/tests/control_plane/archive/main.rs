@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use serde_json::{Value, json};
-use wheelhouse_tests::process::HOSTS;
+use wheelhouse_tests::disaster::{burn, until_archived};
 use wheelhouse_tests::{Kubectl, Service, Tenant, holds, until};
 
 const SOON: Duration = Duration::from_secs(120);
@@ -59,18 +59,6 @@ fn until_ready(service: &Service, name: &str) {
     until(&format!("{name} is ready"), SOON, || holds(&object(service, name), "Ready").then_some(()));
 }
 
-/// Waits until every host has reported a lag of zero for every cluster, twice, because the leaders are asked one after the other.
-fn until_archived(service: &Service) {
-    let is_archived = |host: &&str| {
-        let page = service.metrics(host);
-        let lags: Vec<&str> = page.lines().filter(|line| line.starts_with("wheelhouse_archive_lag_seconds{")).collect();
-        !lags.is_empty() && lags.iter().all(|line| line.ends_with(" 0"))
-    };
-    until("the archive has caught up", SOON, || {
-        (HOSTS.iter().all(is_archived) && service.operator().object(&["hosts"]).is_object() && HOSTS.iter().all(is_archived)).then_some(())
-    });
-}
-
 /// Runs `work` while every request to the archive fails.
 fn during_outage<T>(service: &Service, work: impl FnOnce() -> T) -> T {
     until_archived(service);
@@ -88,13 +76,4 @@ fn during_outage<T>(service: &Service, work: impl FnOnce() -> T) -> T {
 /// Retries, because hosts write to one of the folders meanwhile.
 fn copy_into(from: &Path, to: &Path) {
     until("the folder is copied", SOON, || Command::new("cp").arg("-aT").args([from, to]).status().unwrap().success().then_some(()));
-}
-
-/// All hosts lose their disks at once, without a chance to upload anything more.
-fn burn(service: &mut Service) {
-    let hosts = HOSTS.map(|name| service.host(name));
-    hosts.iter().for_each(|host| host.signal("STOP").unwrap());
-    HOSTS.iter().for_each(|name| until("the host's folder is gone", SOON, || std::fs::remove_dir_all(service.data().join(name)).ok()));
-    hosts.iter().for_each(|host| host.signal("KILL").unwrap());
-    service.stop();
 }

@@ -19,6 +19,7 @@ mod shutdown;
 mod storage;
 mod supervision;
 mod versions;
+mod volume_copies;
 mod volume_undo;
 mod watches;
 

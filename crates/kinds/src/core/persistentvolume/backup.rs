@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::copies;
 use crate::core::persistentvolumeclaim::PersistentVolumeClaimKind;
 use crate::core::persistentvolumeclaim::backup::BINDING;
 use crate::framework::backup::{Backup, Meaning, Rank, remove};
@@ -16,7 +17,7 @@ const RESTORE: Restore = Restore { adapt: protect, ..Restore::IRREPLACEABLE };
 /// With the old claim's uid, the copy would be Released at once. With the policy `Delete`, two clusters would own one disk.
 fn reserve_by_name(volume: &mut Value) {
     remove(volume, "/spec/claimRef", &["uid", "resourceVersion"]);
-    remove(volume, "/metadata/annotations", &["pv.kubernetes.io/bound-by-controller"]);
+    remove(volume, "/metadata/annotations", &["pv.kubernetes.io/bound-by-controller", copies::STATE_ANNOTATION]);
     if let Some(policy) = volume.pointer_mut("/spec/persistentVolumeReclaimPolicy") {
         *policy = "Retain".into();
     }
@@ -26,6 +27,7 @@ fn reserve_by_name(volume: &mut Value) {
 fn protect(volume: &mut Value, live: Option<&Value>, now: &dyn Present) -> ApiResult<Option<String>> {
     if let Some(live) = live {
         keep_annotations(volume, live, &BINDING);
+        keep_annotations(volume, live, &[copies::STATE_ANNOTATION]);
         keep(&mut volume["spec"], &live["spec"], "claimRef");
         keep(&mut volume["spec"], &live["spec"], "capacity");
         if volume["spec"]["persistentVolumeReclaimPolicy"] == "Delete" {

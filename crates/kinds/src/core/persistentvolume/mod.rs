@@ -2,6 +2,7 @@
 
 mod backup;
 mod columns;
+pub mod copies;
 pub(crate) mod defaults;
 pub mod matching;
 pub mod node_disk;

@@ -19,7 +19,7 @@ pub const ENABLED_LABEL: &str = "storage.wheelhouse.dev/node-disk";
 /// Node annotation with the absolute path of the directory that holds the volumes.
 pub const DIRECTORY_ANNOTATION: &str = "storage.wheelhouse.dev/directory";
 const REQUEST_PREFIX: &str = "volumes.wheelhouse.dev/";
-const VOLUME_PREFIX: &str = "pvc-";
+pub(crate) const VOLUME_PREFIX: &str = "pvc-";
 
 /// The state of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -12,6 +12,8 @@ use wheelhouse_meta::object::Object;
 pub const LIST_ANNOTATION: &str = "storage.wheelhouse.dev/deleted-volumes";
 /// With a volume's name, a Node annotation that has the volume erased as soon as it is deleted.
 pub const ERASE_PREFIX: &str = "erase.volumes.wheelhouse.dev/";
+/// PersistentVolume annotation. With `false`, the volume bypasses its node's trash.
+pub const KEEP_ANNOTATION: &str = "storage.wheelhouse.dev/keep-deleted";
 /// PersistentVolume annotation with the name of its node.
 pub const NODE_ANNOTATION: &str = "storage.wheelhouse.dev/node";
 

@@ -5,6 +5,7 @@
 use serde_json::{Value, json};
 use wheelhouse_meta::object::Object;
 
+use crate::core::persistentvolume::copies::CopyId;
 use crate::framework::backup::{Backup, Rank, remove};
 
 pub(super) const RULES: Backup = Backup::intent(Rank::Claim).detached_by(unbind).portable_by(forget_binding).restored_as(&super::restore::RULES);
@@ -69,6 +70,7 @@ pub fn volume_name(claim: &Value) -> Option<&str> {
 pub fn unbind(claim: &mut Value) {
     remove(claim, "/spec", &["volumeName"]);
     forget_binding(claim);
+    CopyId::remove_from(claim);
     claim["status"] = json!({"phase": "Pending"});
 }
 

@@ -14,15 +14,14 @@ use super::backup::{Fate, fate};
 use crate::core::node::NodeKind;
 use crate::core::node::affinity::NodeTerm;
 use crate::core::persistentvolume::node_disk::{self, Step};
-use crate::core::persistentvolume::{PersistentVolumeKind, trash};
+use crate::core::persistentvolume::{PersistentVolumeKind, copies, trash};
 use crate::framework::restore::Present;
 use crate::kind::{KindInfo, TypedKind};
 
-const NODES: &KindInfo = &NodeKind::INFO;
+pub(super) const NODES: &KindInfo = &NodeKind::INFO;
 pub(super) const VOLUMES: &KindInfo = &PersistentVolumeKind::INFO;
 pub(super) const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
 const PROVISIONER: &str = "volume.kubernetes.io/storage-provisioner";
-const KEEP_DELETED: &str = "storage.wheelhouse.dev/keep-deleted";
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Data {
@@ -54,7 +53,7 @@ pub(super) fn locate(claim: &Value, name: &str, now: &dyn Present) -> Data {
         Some(volume) if !fate.is_unbound() => match volume.annotation(trash::NODE_ANNOTATION) {
             Some(node) if now.uid_of(NODES, "", node).is_none() => Data::OnMissingNode(node.to_owned()),
             // The node moves the files to its trash, and back for the claim.
-            Some(_) if volume.annotation(KEEP_DELETED) != Some("false") => Data::OnVolume,
+            Some(_) if volume.annotation(trash::KEEP_ANNOTATION) != Some("false") => Data::OnVolume,
             _ if volume["status"]["phase"] == "Released" && volume["spec"]["persistentVolumeReclaimPolicy"] == "Delete" => Data::Reclaimed,
             None if local_selector(&volume).is_some_and(|selector| first_selected(&selector, now).is_none()) => Data::WithoutNode,
             _ => Data::OnVolume,
@@ -99,8 +98,7 @@ fn first_selected(selector: &NodeSelector, now: &dyn Present) -> Option<String> 
 
 /// Whether the node has stopped reporting, so that what it last said may be out of date.
 fn is_unreachable(node: &str, now: &dyn Present) -> bool {
-    let node = now.get(NODES, "", node).unwrap_or_default();
-    node["status"]["conditions"].as_array().into_iter().flatten().any(|condition| condition["type"] == "Ready" && condition["status"] == "Unknown")
+    now.get(NODES, "", node).is_some_and(|node| copies::is_unreachable(&node))
 }
 
 /// The node that has the volume in its trash. A claim that was bound by hand does not name a node.

@@ -8,6 +8,7 @@ mod columns;
 mod data;
 mod data_source;
 pub mod reconcile;
+mod refill;
 mod restore;
 mod status;
 pub mod validate;

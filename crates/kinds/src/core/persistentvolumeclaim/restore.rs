@@ -6,21 +6,22 @@ use wheelhouse_meta::object::Object;
 use super::PersistentVolumeClaimKind;
 use super::backup::{BINDING, Fate, fate, forget_binding, unbind, volume_name};
 use super::data::{Data, SELECTED_NODE, VOLUMES, locate, unreachable_node};
+use crate::core::persistentvolume::copies::CopyId;
 use crate::core::persistentvolume::node_disk;
 use crate::framework::backup::remove;
 use crate::framework::cluster_state::ApiResult;
 use crate::framework::restore::{MissingData, Present, Reconnection, Restore, keep, keep_annotations};
 use crate::kind::{KindInfo, TypedKind};
 
-pub(super) const RULES: Restore = Restore { adapt: keep_binding, reconnect, missing_data: Some(missing_data), ..Restore::IRREPLACEABLE };
+pub(super) const RULES: Restore =
+    Restore { adapt: keep_binding, reconnect, missing_data: Some(missing_data), refiller: Some(&super::refill::HOOKS), ..Restore::IRREPLACEABLE };
 
 const CLAIMS: &KindInfo = &PersistentVolumeClaimKind::INFO;
-const NO_VOLUME: &str = "it had no volume, and so no data";
 
 /// Lets a new claim find its volume or wait for it, or else unbinds it.
 fn reconnect(claim: &mut Value, now: &dyn Present) -> Reconnection {
     let noted = |note: Option<String>| Reconnection { note, update: None };
-    let Some(name) = volume_name(claim).map(str::to_owned) else { return noted(now.is_dry_run().then(|| NO_VOLUME.to_owned())) };
+    let Some(name) = volume_name(claim).map(str::to_owned) else { return noted(no_volume(claim, now)) };
     let data = locate(claim, &name, now);
     let volume = now.get(VOLUMES, "", &name);
     let fate = fate(claim, volume.as_ref());
@@ -44,6 +45,11 @@ fn reconnect(claim: &mut Value, now: &dyn Present) -> Reconnection {
     Reconnection { note, update }
 }
 
+/// A preview's note for a claim that was unbound.
+fn no_volume(claim: &Value, now: &dyn Present) -> Option<String> {
+    (now.is_dry_run() && CopyId::source_of(claim).is_none()).then(|| "it had no volume, and so no data".to_owned())
+}
+
 fn missing_data(past: &Value, now: &dyn Present) -> Option<MissingData> {
     let old = volume_name(past)?;
     let live = now.get(CLAIMS, past.namespace(), past.name()).filter(|live| !live.is_being_deleted());
@@ -64,6 +70,10 @@ fn keep_binding(claim: &mut Value, live: Option<&Value>, now: &dyn Present) -> A
     keep_annotations(claim, live, &BINDING);
     keep(&mut claim["spec"], &live["spec"], "volumeName");
     keep(&mut claim["spec"], &live["spec"], "resources");
+    if CopyId::source_of(claim).or(CopyId::source_of(live)).is_some() {
+        keep(&mut claim["spec"], &live["spec"], "dataSource");
+        keep(&mut claim["spec"], &live["spec"], "dataSourceRef");
+    }
     if claim["spec"]["storageClassName"].is_null() {
         keep(&mut claim["spec"], &live["spec"], "storageClassName");
     }
@@ -72,7 +82,7 @@ fn keep_binding(claim: &mut Value, live: Option<&Value>, now: &dyn Present) -> A
 
 /// Says where the old data of an existing claim is.
 fn describe_binding(past: &Value, live: &Value, now: &dyn Present) -> Option<String> {
-    let Some(old) = volume_name(past) else { return now.is_dry_run().then(|| NO_VOLUME.to_owned()) };
+    let Some(old) = volume_name(past) else { return no_volume(past, now) };
     let data = locate(past, old, now);
     if data == Data::Gone {
         let advice = if volume_name(live) == Some(old) { "; delete the claim to start with an empty one" } else { "" };

@@ -20,8 +20,10 @@ pub const IDENTITY: &str = "identity";
 pub const VISIBILITY: &str = "visibility";
 /// Records the creators of credentials inside a cluster, and refuses the revoked ones.
 pub const LEDGER: &str = "ledger";
+/// Takes copies of volumes, and fills claims from them.
+pub const VOLUME_COPIES: &str = "volume-copies";
 
-const FEATURES: &[&str] = &[IDENTITY, VISIBILITY, LEDGER, NAMED_PROVIDERS];
+const FEATURES: &[&str] = &[IDENTITY, VISIBILITY, LEDGER, NAMED_PROVIDERS, VOLUME_COPIES];
 
 /// The value of [`CAPABILITIES`] for a process of this build.
 pub fn of_this_build(incarnation: &str) -> String {

@@ -47,6 +47,7 @@ pub struct Trash {
 #[derive(Default)]
 struct State {
     saved: Duration,
+    is_mirrored: bool,
     /// By stamp: the entries whose erasure has begun, and when it last failed.
     erasures: BTreeMap<Duration, Option<Duration>>,
 }
@@ -117,9 +118,15 @@ impl Trash {
         entries(&self.root)?.iter().filter(|entry| entry.volume == volume && entry.cluster == self.cluster).try_for_each(|entry| self.remove(entry))
     }
 
+    /// Notes whether volumes have mirrors next to them, which their owner removes under disk pressure. Erasures and evictions wait for that.
+    pub fn set_mirrored(&self, is_mirrored: bool) {
+        self.state.lock().is_mirrored = is_mirrored;
+    }
+
     /// Erases the oldest volume that is due, if any. Under disk pressure all are due.
     pub fn sweep(&self, is_disk_short: bool) -> Option<Erasure> {
         self.save_clock();
+        let is_disk_short = is_disk_short && !self.state.lock().is_mirrored;
         let mut candidates = self.erasable();
         candidates.sort_by_key(|entry| !entry.is_erasing);
         let entry = candidates.into_iter().next()?;
@@ -131,7 +138,8 @@ impl Trash {
 
     /// Whether sweeping can still free space on the filesystem of `path`.
     pub fn can_free(&self, path: &Path) -> bool {
-        self.shares_disk_with(path) && !self.erasable().is_empty()
+        let is_mirrored = self.state.lock().is_mirrored;
+        self.shares_disk_with(path) && (is_mirrored || !self.erasable().is_empty())
     }
 
     pub fn shares_disk_with(&self, path: &Path) -> bool {

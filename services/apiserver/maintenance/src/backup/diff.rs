@@ -26,9 +26,9 @@ pub async fn diff(request: &Request<'_>) -> Answer<Reply> {
     let selection = Selection::from_query(request.query)?;
     let now = State::current(request, &selection).await?;
     let types_now = now.types.clone();
-    let from = State::recall(request, from, &selection, &types_now, None).await?;
+    let from = State::recall(request, from, &selection, &types_now, &[]).await?;
     let to = match to {
-        Some(moment) => State::recall(request, moment, &selection, &types_now, None).await?,
+        Some(moment) => State::recall(request, moment, &selection, &types_now, &[]).await?,
         None => now,
     };
     selection.check(&[&from.types, &to.types, &types_now])?;

@@ -13,7 +13,7 @@ pub async fn export(request: &Request<'_>) -> Answer<Reply> {
     let moment = request.required_moment("at")?;
     let selection = Selection::from_query(request.query)?;
     let types_now = State::current(request, &selection).await?.types;
-    let then = State::recall(request, moment, &selection, &types_now, None).await?;
+    let then = State::recall(request, moment, &selection, &types_now, &[]).await?;
     selection.check(&[&then.types, &types_now])?;
     request.audit(then.point);
 

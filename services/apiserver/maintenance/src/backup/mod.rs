@@ -36,7 +36,7 @@ use wheelhouse_objects::status::unavailable;
 use wheelhouse_runtime::boxed::BoxFuture;
 use wheelhouse_runtime::budget::Account;
 
-use crate::{Cluster, Reply};
+use crate::{Cluster, Reply, volume_copies};
 
 pub use restore::{Registry, is_same_content};
 pub use source::{BackupStatus, Past, RecallError, Recalled, Visit};
@@ -78,7 +78,10 @@ pub fn serve<'a>(request: Request<'a>, method: &'a Method, path: &'a str) -> Box
             ("/export", &Method::GET) => export::export(&request).await,
             ("/diff", &Method::GET) => diff::diff(&request).await,
             ("/restore", &Method::POST) => restore::restore(&request).await,
-            ("" | "/export" | "/diff" | "/restore", _) => Err(Status::method_not_allowed().into()),
+            ("/volumes", &Method::GET) => volume_copies::list(&request).await,
+            ("/volumes", &Method::POST) => volume_copies::order(&request).await,
+            ("/volume-copies", &Method::GET) => volume_copies::history(&request).await,
+            ("" | "/export" | "/diff" | "/restore" | "/volumes" | "/volume-copies", _) => Err(Status::method_not_allowed().into()),
             _ => Ok(Reply::UnknownPath),
         }
     };

@@ -7,6 +7,8 @@ use wheelhouse_base::{Moment, Point, Revision, Span};
 use wheelhouse_mvcc::{KeyValue, Snapshot};
 use wheelhouse_runtime::budget::Charge;
 
+use crate::volume_copies::Copies;
+
 /// Takes the records that one revision wrote, in the order of its operations. Returns whether it wants more.
 pub type Visit<'a> = dyn FnMut(Revision, &[&KeyValue]) -> bool + Send + 'a;
 
@@ -20,6 +22,11 @@ pub trait Past: Send + Sync + 'static {
     /// Visits the revisions in `after + 1..=until` that the archive has, in order.
     async fn replay(&self, _after: Revision, _until: Revision, _visit: &mut Visit<'_>) -> Result<(), RecallError> {
         Ok(())
+    }
+
+    /// `None` without an archive.
+    fn copies(&self) -> Option<&dyn Copies> {
+        None
     }
 }
 

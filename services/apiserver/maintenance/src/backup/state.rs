@@ -41,7 +41,7 @@ impl State {
     /// Reads the selection, and the keys under `extra`, from the archive.
     ///
     /// The kinds follow from the minor and the definitions of that moment. Those of `now` are nearly always the same, so one read suffices.
-    pub async fn recall(request: &Request<'_>, moment: Moment, selection: &Selection, now: &Types, extra: Option<Bytes>) -> Answer<Self> {
+    pub async fn recall(request: &Request<'_>, moment: Moment, selection: &Selection, now: &Types, extra: &[Bytes]) -> Answer<Self> {
         let disabled = || RecallError::Unreachable("this service has no archive, so past states cannot be read".to_owned());
         let past = request.past.ok_or_else(disabled)?;
         let builtin = Types::builtin(request.cluster.catalogue_of(&request.cluster.store.snapshot())?);
@@ -53,7 +53,7 @@ impl State {
                 .into_iter()
                 .map(|(_, range)| range.start)
                 .chain(definitions.clone())
-                .chain(extra.clone())
+                .chain(extra.iter().cloned())
                 .chain(record.clone())
                 .collect()
         };

@@ -12,6 +12,7 @@ mod roster;
 mod slow_disk;
 mod upkeep;
 #[path = "../../../../backup/src/tests/world.rs"]
+#[expect(dead_code, reason = "the tests of backups use the rest")]
 mod world;
 mod write_once;
 

@@ -11,7 +11,9 @@ use crate::moment;
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
     /// List the periods to which a cluster can be restored, and the lag of its archive.
-    Backups(ClusterName),
+    Backups(Backups),
+    /// Copy the files of a cluster's node-disk volumes now, as before a migration. Their pods pause briefly.
+    BackupVolumes(BackupVolumes),
     /// Return a cluster, or some of its objects, to an earlier moment.
     #[command(after_help = moment::HELP)]
     Restore(Restore),
@@ -29,6 +31,32 @@ pub enum Command {
     Unprotect(ClusterName),
     /// Bring back a cluster that was deleted in the last 7 days.
     Undelete(Undelete),
+}
+
+#[derive(Debug, clap::Args)]
+pub struct Backups {
+    /// Name of the cluster.
+    #[arg(value_name = "CLUSTER")]
+    pub name: String,
+    /// List the claims of node-disk volumes instead, each with its last copy.
+    #[arg(long)]
+    pub volumes: bool,
+    /// With --volumes, list the copies of this claim. It may have been deleted.
+    #[arg(value_name = "NAMESPACE/CLAIM", requires = "volumes", value_parser = NonEmptyStringValueParser::new())]
+    pub claim: Option<String>,
+}
+
+#[derive(Debug, clap::Args)]
+pub struct BackupVolumes {
+    /// Name of the cluster.
+    #[arg(value_name = "CLUSTER")]
+    pub name: String,
+    /// One claim. Defaults to all that have not opted out.
+    #[arg(value_name = "NAMESPACE/CLAIM", value_parser = NonEmptyStringValueParser::new())]
+    pub claim: Option<String>,
+    /// Wait until the copies are complete. The timeout defaults to 1h.
+    #[arg(long, value_name = "DURATION", num_args = 0..=1, require_equals = true, default_missing_value = "1h", value_parser = duration)]
+    pub wait: Option<Duration>,
 }
 
 #[derive(Debug, clap::Args)]
@@ -56,6 +84,12 @@ pub struct Restore {
     /// Delete and create again the objects whose immutable fields differ. Needs --namespace, --kind or --request.
     #[arg(long, requires = "selection")]
     pub replace: bool,
+    /// Give the selected claims the files of their last copies before that moment, and delete their pods. Needs --namespace or --kind.
+    #[arg(long, requires = "selection", conflicts_with = "request")]
+    pub volumes: bool,
+    /// With --volumes, give the one selected claim this copy instead of its last. `cluster backups CLUSTER --volumes NAMESPACE/CLAIM` lists them.
+    #[arg(long, value_name = "COPY", requires = "volumes", value_parser = NonEmptyStringValueParser::new())]
+    pub copy: Option<String>,
     /// Rebuild a cluster that has lost most of its replicas for good. Writes that were not archived are lost.
     #[arg(long, conflicts_with = "selection")]
     pub lost: bool,
@@ -156,6 +190,8 @@ mod tests {
         assert_eq!(["--lost", "-n web --replace", "-n web --kind a,b --kind c", "--wait=1h"].map(parses), [true; 4]);
         assert_eq!(["--replace", "--lost -n web", "--lost --kind a", "--namespace=", "--kind="].map(parses), [false; 5]);
         assert!(parses("--request a --through 9 --replace"));
+        assert_eq!(["--volumes -n db", "--volumes", "--volumes --lost", "--volumes --request a"].map(parses), [true, false, false, false]);
+        assert_eq!(["--volumes -n db --copy a", "-n db --copy a", "--volumes -n db --copy="].map(parses), [true, false, false]);
         assert_eq!(["--request=", "--through 9", "--through 9 -n web", "--request a -n web", "--request a --lost"].map(parses), [false; 5]);
     }
 

@@ -1,7 +1,7 @@
 //! `wheelhouse cluster restore` with `--namespace`, `--kind` or `--request`: puts back only the selected objects.
 
 use wheelhouse_tenant_client::types::{
-    Moment, ObjectName, Point, RestoreAction, RestoreObjectsRequest, RestoredObject, RestoredObjects, UndoRequest,
+    Moment, ObjectName, Point, RestoreAction, RestoreObjectsRequest, RestoreVolumesRequest, RestoredObject, RestoredObjects, UndoRequest,
 };
 
 use super::args::Restore;
@@ -68,6 +68,9 @@ async fn send(api: &Api, args: &Restore) -> Result<Reply<RestoredObjects>, CliEr
             replace: args.replace,
             dry_run: !args.yes,
         };
+        if args.volumes {
+            return Ok(api.restore_volumes(&args.name, &RestoreVolumesRequest::new(request, args.copy.clone())).await?);
+        }
         return Ok(api.restore_objects(&args.name, &request).await?);
     };
     let Moment::Revision(revision) = args.at else {
@@ -108,6 +111,8 @@ fn command_line(args: &Restore, at: Point) -> String {
     words.extend(args.request.iter().map(|id| format!("--request {id}")));
     words.extend(args.through.map(|revision| format!("--through {revision}")));
     words.extend(args.replace.then(|| "--replace".to_owned()));
+    words.extend(args.volumes.then(|| "--volumes".to_owned()));
+    words.extend(args.copy.iter().map(|copy| format!("--copy {copy}")));
     words.join(" ") + " --yes"
 }
 

@@ -1,6 +1,7 @@
 //! A bucket in memory that refuses, delays, loses answers and lists late, on tokio's paused clock.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -38,13 +39,22 @@ pub struct FaultyBucket {
     pub faults: Mutex<Faults>,
     /// The names of all puts.
     pub puts: Mutex<Vec<String>>,
+    /// It refuses to replace an object.
+    pub is_locked: AtomicBool,
     random: Mutex<StdRng>,
     clock: PausedClock,
 }
 
 impl FaultyBucket {
     pub fn new(seed: u64, clock: PausedClock) -> Self {
-        Self { objects: Mutex::default(), faults: Mutex::default(), puts: Mutex::default(), random: Mutex::new(StdRng::seed_from_u64(seed)), clock }
+        Self {
+            objects: Mutex::default(),
+            faults: Mutex::default(),
+            puts: Mutex::default(),
+            is_locked: false.into(),
+            random: Mutex::new(StdRng::seed_from_u64(seed)),
+            clock,
+        }
     }
 
     pub fn names(&self, part: &str) -> Vec<String> {
@@ -73,6 +83,9 @@ impl FaultyBucket {
 impl Objects for FaultyBucket {
     async fn put(&self, name: &str, body: Bytes) -> Result<(), ArchiveError> {
         self.puts.lock().push(name.to_owned());
+        if self.is_locked.load(Ordering::Relaxed) && self.objects.lock().contains_key(name) {
+            return Err(ArchiveError::Bucket("403 Forbidden".into()));
+        }
         self.request(|| drop(self.objects.lock().insert(name.to_owned(), (body, self.clock.now())))).await
     }
 

@@ -59,6 +59,10 @@ const REST: &str = "
     GET              /v1/clusters/{name}/backup/export           admin   cluster
     GET              /v1/clusters/{name}/backup/diff             admin   cluster
     POST             /v1/clusters/{name}/backup/restore-objects  admin   cluster
+    GET              /v1/clusters/{name}/backup/volumes          viewer  cluster
+    POST             /v1/clusters/{name}/backup/volumes          admin   cluster
+    GET              /v1/clusters/{name}/backup/volume-copies    admin   cluster
+    POST             /v1/clusters/{name}/backup/restore-volumes  admin   cluster
     POST             /v1/clusters/{name}/backup/undo             admin   cluster
     POST             /v1/clusters/{name}/restore                 admin   cluster
     POST             /v1/clusters/{name}/release                 admin   cluster
@@ -145,6 +149,8 @@ const CONSOLE: &str = "
     GET,POST  /clusters/{name}/suspend                     admin   cluster
     GET,POST  /clusters/{name}/delete                      admin   cluster
     GET,POST  /clusters/{name}/restore                     admin   cluster
+    GET       /clusters/{name}/volume-copies               admin   cluster
+    POST      /clusters/{name}/backup-volumes              admin   cluster
     GET,POST  /clusters/{name}/restore-namespace           admin   cluster
     GET,POST  /clusters/{name}/clone                       admin   cluster
     GET,POST  /clusters/{name}/new-node-group              admin   cluster

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Map, Value};
 
-use super::{PortRange, Record, Scoring, Setting};
+use super::{PortRange, Record, Scoring, Setting, Size};
 use crate::fleet::Role;
 
 /// The cluster's leader carries it out. `wheelhouse-tenant-types` has the record's struct, `Order`.
@@ -52,6 +52,14 @@ super::definition::declare! {
         is_cloned: true,
     } where |ttl| if (60..=7 * 86_400).contains(&ttl.as_secs()) { Ok(()) } else { Err("must be from 1m to 7d".to_owned()) };
 
+    FILL_VOLUMES: bool = {
+        name: "fillVolumes",
+        description: "Whether a clone's claims get the files of its source's last copies. It counts only when the clone is created.",
+        default: "true",
+        example: "false",
+        role: Some(Role::Admin),
+    };
+
     HPA_SYNC_PERIOD: Duration = {
         name: "hpaSyncPeriod",
         description: "How often each HorizontalPodAutoscaler reads its metrics, from 5s to 1h.",
@@ -85,5 +93,24 @@ super::definition::declare! {
         example: "MostAllocated",
         role: Some(Role::Admin),
         is_cloned: true,
+    };
+
+    // It has no role, because only the operator changes it.
+    VOLUME_BACKUP_QUOTA: Size = {
+        name: "volumeBackupQuota",
+        description: "How much the copies of the cluster's volumes may take in the bucket.",
+        default: "100Gi",
+        example: "1Ti",
+    };
+
+    VOLUME_BACKUPS: Option<Duration> = {
+        name: "volumeBackups",
+        description: "How often each node-disk volume is copied to the archive, from 15m to 1d. Its pods pause briefly for each copy.",
+        default: "none",
+        example: "1h",
+        role: Some(Role::Admin),
+    } where |interval| match interval.map(|interval| interval.as_secs()) {
+        None | Some(900..=86_400) => Ok(()),
+        Some(_) => Err("must be from 15m to 1d, or none".to_owned()),
     };
 }

@@ -4,8 +4,10 @@
 //! their turn. So it does not matter why a claim is not back: it may be terminating, refused, bound
 //! to another volume, or deleted by another request than the one that is undone.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
+use bytes::Bytes;
+use parking_lot::Mutex;
 use serde_json::Value;
 use wheelhouse_access::Answer;
 use wheelhouse_kinds::framework::restore::{MissingData, Present};
@@ -19,6 +21,8 @@ use crate::backup::state::Stored;
 pub struct Claims {
     by_namespace: BTreeMap<String, BTreeMap<String, Stored>>,
     is_undo: bool,
+    /// The keys of those that get the files of a copy, or their earlier volume.
+    refilled: Mutex<HashSet<Bytes>>,
 }
 
 impl Claims {
@@ -27,7 +31,15 @@ impl Claims {
         for claim in objects.filter(|object| object.of.backup.restore().missing_data.is_some() && rules::is_restored(object)) {
             by_namespace.entry(claim.namespace().to_owned()).or_default().insert(claim.name().to_owned(), claim.clone());
         }
-        Self { by_namespace, is_undo }
+        Self { by_namespace, is_undo, refilled: Mutex::default() }
+    }
+
+    pub fn refilled(&self, claim: &Stored) {
+        self.refilled.lock().insert(claim.record.key.clone());
+    }
+
+    pub fn is_refilled(&self, claim: &Stored) -> bool {
+        self.refilled.lock().contains(&claim.record.key)
     }
 
     /// The claim as it was, if `object` is one.
@@ -49,7 +61,7 @@ impl Claims {
             if !(is_started || (is_new_operand && is_owned())) {
                 continue;
             }
-            let advice = match missing(claim, now) {
+            let advice = match self.missing(claim, now) {
                 None | Some(MissingData::Unknown) => continue,
                 Some(MissingData::Gone) => "is gone. To start without it",
                 Some(_) => "is not back. Restore the claim, and repeat this command. To start without the data",
@@ -64,15 +76,15 @@ impl Claims {
     /// Makes the outcome of a claim a failure unless it is on its old data. Data that is gone fails
     /// only an undo, so that a restore can bring back an empty claim on request.
     pub fn judge(&self, claim: &Stored, outcome: &mut Outcome, now: &dyn Present) {
-        if missing(claim, now).is_some_and(|missing| self.is_undo || missing != MissingData::Gone) {
+        if self.missing(claim, now).is_some_and(|missing| self.is_undo || missing != MissingData::Gone) {
             outcome.action = Action::Failed;
             if outcome.notes.is_empty() {
                 outcome.notes.push("it is not on its old data; repeat the restore".to_owned());
             }
         }
     }
-}
 
-fn missing(claim: &Stored, now: &dyn Present) -> Option<MissingData> {
-    (claim.of.backup.restore().missing_data?)(&claim.decode()?, now)
+    fn missing(&self, claim: &Stored, now: &dyn Present) -> Option<MissingData> {
+        (claim.of.backup.restore().missing_data.filter(|_| !self.is_refilled(claim))?)(&claim.decode()?, now)
+    }
 }

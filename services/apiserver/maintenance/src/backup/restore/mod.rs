@@ -11,6 +11,7 @@
 mod data;
 mod object;
 mod owners;
+mod refill;
 mod rules;
 mod undo;
 mod writer;
@@ -54,6 +55,13 @@ struct Options {
     /// Delete and create an object whose immutable fields differ.
     #[serde(default)]
     replace: bool,
+    /// Give the selected claims the files of their last copies.
+    #[serde(default)]
+    volumes: bool,
+    /// With `volumes`, the copy for the one selected claim, in place of its last.
+    copy: Option<String>,
+    /// The cluster's name, for the commands that the report suggests.
+    cluster: Option<String>,
     #[serde(default)]
     dry_run: bool,
 }
@@ -122,7 +130,8 @@ pub async fn restore(request: &Request<'_>) -> Answer<Reply> {
     let selection = writes.as_ref().map_or_else(|| select(&options, &Types::builtin(request.catalogue)), undo::Writes::selection)?;
     let types_now = Types::builtin(request.catalogue).with_definitions(&linearizable(request.cluster.store).await?);
     let namespaces = types_now.namespaces().map(|of| Bytes::from(of.key("", selection.namespace())));
-    let then = State::recall(request, options.at, &selection, &types_now, namespaces).await?;
+    let extra: Vec<Bytes> = namespaces.into_iter().chain(refill::prefixes(&types_now)).collect();
+    let then = State::recall(request, options.at, &selection, &types_now, &extra).await?;
     selection.check(&[&then.types, &types_now])?;
     request.audit(then.point);
 
@@ -137,6 +146,8 @@ pub async fn restore(request: &Request<'_>) -> Answer<Reply> {
             undo::Plan::default()
         }
     };
+    let files = refill::Files::new(&then, &options);
+    files.check(&objects)?;
     objects.extend(missing_containers(&objects, &then, &now));
     let objects = order::sort(objects);
     let mut newer = if writes.is_some() { Vec::new() } else { created_since(&selection, &types_now, &then.snapshot, &now) };
@@ -144,6 +155,7 @@ pub async fn restore(request: &Request<'_>) -> Answer<Reply> {
         request,
         undo: &undo,
         claims,
+        files,
         replace: options.replace,
         dry_run: options.dry_run,
         began: now.revision(),
@@ -211,6 +223,7 @@ struct Restorer<'a> {
     /// Empty unless one request is undone.
     undo: &'a undo::Plan,
     claims: data::Claims,
+    files: refill::Files<'a>,
     replace: bool,
     dry_run: bool,
     /// The revision before its first write.

@@ -13,6 +13,7 @@ use wheelhouse_objects::reads::linearizable;
 use wheelhouse_objects::resource::Resource;
 use wheelhouse_objects::stored::Meta;
 
+use super::refill::Refilled;
 use super::{Action, Outcome, Restorer, rules};
 use crate::backup::state::Stored;
 use crate::backup::types::ObjectType;
@@ -21,14 +22,14 @@ use crate::backup::types::ObjectType;
 const MAX_ATTEMPTS: usize = 8;
 
 /// One attempt at one object.
-struct Attempt<'a> {
-    restorer: &'a Restorer<'a>,
-    stored: &'a Stored,
-    hooks: &'static Restore,
+pub(super) struct Attempt<'a> {
+    pub restorer: &'a Restorer<'a>,
+    pub stored: &'a Stored,
+    pub hooks: &'static Restore,
     /// The object as it was.
-    past: Value,
-    resource: Arc<Resource>,
-    snapshot: Snapshot,
+    pub past: Value,
+    pub resource: Arc<Resource>,
+    pub snapshot: Snapshot,
 }
 
 impl Restorer<'_> {
@@ -68,12 +69,18 @@ impl Restorer<'_> {
         let live = live.and_then(|live| live.decode());
         let attempt = Attempt { restorer: self, stored, hooks: stored.of.backup.restore(), past, resource, snapshot };
         self.claims.check_workload(stored, &attempt.past, live.as_ref(), &attempt)?;
-        match live {
+        let note = match Box::pin(attempt.refill(live.as_ref())).await? {
+            Refilled::Done(outcome) => return Ok(outcome),
+            Refilled::No(note) => note,
+        };
+        let mut outcome = match live {
             None => attempt.create(None).await,
             Some(live) if live.is_being_deleted() => Err(still_deleting(&stored.of.kind, stored.name())),
             Some(live) if is_placeholder && live.uid() != attempt.past.uid() => attempt.take_over(&live).await,
             Some(live) => attempt.update(&live).await,
-        }
+        }?;
+        outcome.notes.extend(note);
+        Ok(outcome)
     }
 
     /// Fails the outcome of a claim that is not on its old data, now that it has had its turn.
@@ -126,6 +133,11 @@ impl Restorer<'_> {
 impl Attempt<'_> {
     /// `replaced` is the object of that name that was just deleted.
     async fn create(&self, replaced: Option<&Value>) -> Answer<Outcome> {
+        self.write_new(replaced, None).await
+    }
+
+    /// Creates the object, in place of `live` if there is one.
+    pub(super) async fn write_new(&self, replaced: Option<&Value>, live: Option<&Value>) -> Answer<Outcome> {
         let Restorer { request, dry_run, .. } = *self.restorer;
         let (mut object, mut outcome) = self.adapt(None)?;
         if let Some(replaced) = replaced {
@@ -143,6 +155,8 @@ impl Attempt<'_> {
         let created = if self.lacks_prerequisite(&object) {
             request.registry.validate(&self.resource, &object)?;
             object
+        } else if let Some(live) = live {
+            request.registry.replace(&self.resource, &object, live, dry_run).await?
         } else {
             request.registry.create(&self.resource, &object, keeps_status, dry_run).await?
         };

@@ -32,7 +32,13 @@ pub trait Registry: Sync {
     /// Returns the object with its new uid. Fails with 409 if `live` has been replaced.
     async fn set_uid(&self, resource: &Arc<Resource>, live: &Value, uid: &str) -> Answer<Value>;
 
+    /// Creates `object` in place of `live`, in one write. Fails with 409 if `live` has been replaced.
+    async fn replace(&self, resource: &Arc<Resource>, object: &Value, live: &Value, dry_run: bool) -> Answer<Value>;
+
     async fn delete(&self, resource: &Arc<Resource>, live: &Value, propagation: Propagation) -> Answer<()>;
+
+    /// Deletes without a grace period.
+    async fn force_delete(&self, resource: &Arc<Resource>, live: &Value) -> Answer<()>;
 
     /// Checks that the object could be created if its name were free.
     async fn admit(&self, resource: &Arc<Resource>, object: &Value) -> Answer<()>;

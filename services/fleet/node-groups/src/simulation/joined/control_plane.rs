@@ -14,6 +14,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use wheelhouse_access::token::{Issuer, SigningKey};
 use wheelhouse_apiserver::backup::{BackupStatus, Past, RecallError, Recalled};
+use wheelhouse_apiserver::volume_copies::Copies;
 use wheelhouse_apiserver::{ApiServer, Catalogue, Config, ConnectionInfo, Credentials, InProcess, Origin, Security, Shared, stored};
 use wheelhouse_base::{Clock, Moment, Point, Revision, Timestamp};
 use wheelhouse_client::{Client, Identity, ResponseBody, Transport, TransportError, full_body};
@@ -21,6 +22,7 @@ use wheelhouse_controllers::Controllers;
 use wheelhouse_controllers::effects::NoEffects;
 use wheelhouse_controllers::garbage_collector::GarbageCollector;
 use wheelhouse_controllers::storage::NodeDiskProvisioner;
+use wheelhouse_kinds::core::persistentvolume::copies::{CopyId, VolumeCopy};
 use wheelhouse_kinds::core::persistentvolume::node_disk::PROVISIONER;
 use wheelhouse_kinds::registry::{Profile, Registry};
 use wheelhouse_kinds::view::View;
@@ -224,5 +226,24 @@ impl Past for History {
         let Moment::Revision(revision) = moment else { unreachable!("the user names revisions") };
         let state = self.0.snapshot().at(revision).unwrap().without_history();
         Ok(Recalled { point: Point { revision, time: Timestamp::from_secs(START) }, state, charge: None })
+    }
+
+    fn copies(&self) -> Option<&dyn Copies> {
+        Some(self)
+    }
+}
+
+#[async_trait]
+impl Copies for History {
+    fn interval(&self) -> Option<std::time::Duration> {
+        None
+    }
+
+    async fn find(&self, id: &CopyId) -> Result<(VolumeCopy, String), RecallError> {
+        Ok((VolumeCopy::new(id.clone(), &Default::default(), Timestamp::from_secs(START)), String::new()))
+    }
+
+    async fn of_claim(&self, _: &str, _: &str) -> Result<Vec<VolumeCopy>, RecallError> {
+        Ok(Vec::new())
     }
 }

@@ -81,6 +81,7 @@ impl Disk {
             return false;
         }
         self.agent.reconcile(&node.meta, &[Step::Create, Step::Discard, Step::Delete]).await.unwrap();
+        super::copies::serve(plane, &node.meta, &Owners { directory: self.agent.root.clone(), cluster: self.agent.cluster.clone() }).await;
         settle().await;
         true
     }

@@ -6,11 +6,12 @@
 //!   └───▶ API server: restore, undo, controllers of volumes ◀─▶ agent on a directory ◀─ marker
 //! ```
 //!
-//! All of these are the product's code, except for the user, the hypervisor and `pods.rs`.
+//! All of these are the product's code, except for the user, the hypervisor, `pods.rs` and `copies.rs`.
 //! `oracle.rs` has the invariants. Time is virtual. The API server draws its own uids, so nothing
 //! here may depend on their order; a test checks that a seed tells the same story twice.
 
 mod control_plane;
+mod copies;
 mod disk;
 mod oracle;
 mod pods;
@@ -47,6 +48,9 @@ impl Site {
             self.deploy(database).await;
         }
         self.run(4).await;
+        if self.dice.draw(2) == 0 {
+            self.copy(self.user.databases[0]).await;
+        }
     }
 
     /// One drawn event, and up to four ticks. `earlier` is what a stale list shows.
@@ -55,7 +59,7 @@ impl Site {
         let number = self.dice.draw(60);
         let running = self.machines(|machine| !machine.instance.stopped);
         let machine = self.dice.draw(60).checked_rem(running.len()).map(|index| running[index].as_str());
-        match (self.dice.draw(32), machine) {
+        match (self.dice.draw(36), machine) {
             (0..=4, _) => {
                 self.delete(database, [Target::Namespace, Target::StatefulSet, Target::Claim][number % 5 / 2]).await;
                 if number < 20 {
@@ -109,6 +113,8 @@ impl Site {
                 self.oracle.tell("the group's controller cannot read the cluster, or its volumes");
                 self.seen.change(|state| (state.away, state.volumes_unlisted) = (number < 10, true));
             }
+            (32, _) => self.copy(database).await,
+            (33..=35, _) => self.restore_copy(database).await,
             _ => self.recover().await,
         }
         if number.is_multiple_of(7) {

@@ -65,6 +65,8 @@ pub struct Oracle {
     pub written: BTreeMap<String, Marker>,
     /// The files that each database must start on.
     pub expected: BTreeMap<&'static str, Marker>,
+    /// For files that began as a copy, what it was a copy of.
+    originals: BTreeMap<Marker, Marker>,
     /// Machines and volumes.
     given_up: BTreeSet<(String, String)>,
     /// How many more machines with files the user's requests leave no place for.
@@ -74,8 +76,8 @@ pub struct Oracle {
 
 impl Oracle {
     pub fn new(time: Arc<Time>) -> Self {
-        let (story, volumes, violated, files, written, expected, given_up, retained_at) = Default::default();
-        Self { time, story, volumes, violated, markers: 0, files, written, expected, given_up, allowance: 0, retained_at }
+        let (story, volumes, violated, files, written, expected, originals, given_up, retained_at) = Default::default();
+        Self { time, story, volumes, violated, markers: 0, files, written, expected, originals, given_up, allowance: 0, retained_at }
     }
 
     /// Adds a line to the story. It numbers the volumes, whose names contain random uids.
@@ -139,6 +141,17 @@ impl Oracle {
         self.files.insert(marker, Files { machine: machine.to_owned(), volume: volume.to_owned(), deleted_at: None, is_untraceable: false });
         self.written.insert(volume.to_owned(), marker);
         self.expected.insert(database, marker);
+        marker
+    }
+
+    /// The same on a volume that was filled from a copy of `original`. Until such a volume has a copy of its own, that one stands for it.
+    pub fn started_on_copy(&mut self, database: &'static str, machine: &str, volume: &str, original: Marker) -> Marker {
+        self.tell(&format!("{database} finds a copy of the marker {original}"));
+        let expected = self.expected.remove(database);
+        let is_right = expected.is_none_or(|expected| expected == original || self.originals.get(&expected) == Some(&original));
+        self.check(Invariant::DatabaseStartsOnItsFiles, is_right, || format!("expected {expected:?}"));
+        let marker = self.started(database, machine, volume, None);
+        self.originals.insert(marker, original);
         marker
     }
 

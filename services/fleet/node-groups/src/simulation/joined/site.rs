@@ -231,7 +231,10 @@ impl Site {
         let first = self.dice.draw(open.len().max(1));
         open.rotate_left(first);
         for start in self.pods.advance(&self.plane, &up, &open).await {
-            let marker = self.oracle.started(start.database, &start.node, &start.volume, read_marker(&start.path));
+            let marker = match super::copies::take_restored(&start.path) {
+                Some(original) => self.oracle.started_on_copy(start.database, &start.node, &start.volume, original),
+                None => self.oracle.started(start.database, &start.node, &start.volume, read_marker(&start.path)),
+            };
             fs::write(start.path.join(MARKER_FILE), marker.to_string()).unwrap();
         }
         let Some(up) = self.clone.as_ref().map(|(clone, _)| self.up(clone)) else { return };

@@ -1,0 +1,89 @@
+//! The name of a copy, and the claims that ask to be filled from one.
+//!
+//! A claim names the copy as its `dataSourceRef`, like any volume populator's object. A provisioner of an earlier release refuses every data
+//! source, so it cannot give such a claim an empty volume.
+
+use std::fmt;
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use wheelhouse_base::ClusterId;
+
+use crate::core::persistentvolume::node_disk::is_volume_name;
+use crate::framework::backup::remove;
+
+/// The `apiGroup` of a claim's data source that is a copy.
+pub const SOURCE_GROUP: &str = "storage.wheelhouse.dev";
+/// Its `kind`. The API serves no such objects.
+pub const SOURCE_KIND: &str = "VolumeCopy";
+
+/// As text: `CLUSTER.VOLUME.REPOSITORY.NUMBER`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+#[non_exhaustive]
+pub struct CopyId {
+    pub cluster: ClusterId,
+    pub volume: String,
+    pub repository: i64,
+    /// The microsecond of its completion.
+    pub number: i64,
+}
+
+impl CopyId {
+    pub fn new(cluster: ClusterId, volume: &str, repository: i64, number: i64) -> Self {
+        Self { cluster, volume: volume.to_owned(), repository, number }
+    }
+
+    /// The copy that a claim is filled from.
+    pub fn source_of(claim: &Value) -> Option<Self> {
+        let source = &claim["spec"]["dataSourceRef"];
+        source["name"].as_str().filter(|_| source["apiGroup"] == SOURCE_GROUP && source["kind"] == SOURCE_KIND)?.parse().ok()
+    }
+
+    /// Makes a new, unbound claim wait for the files of this copy.
+    pub fn fill(&self, claim: &mut Value) {
+        for field in ["dataSource", "dataSourceRef"] {
+            claim["spec"][field] = json!({"apiGroup": SOURCE_GROUP, "kind": SOURCE_KIND, "name": self});
+        }
+    }
+
+    /// Reverses [`CopyId::fill`]. Other data sources stay.
+    pub(crate) fn remove_from(claim: &mut Value) {
+        if Self::source_of(claim).is_some() {
+            remove(claim, "/spec", &["dataSource", "dataSourceRef"]);
+        }
+    }
+}
+
+impl fmt::Display for CopyId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}.{}.{}.{}", self.cluster, self.volume, self.repository, self.number)
+    }
+}
+
+impl FromStr for CopyId {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let parse = || {
+            let [cluster, volume, repository, number] = text.split('.').collect::<Vec<_>>()[..] else { return None };
+            Some(Self::new(cluster.parse().ok()?, volume, repository.parse().ok()?, number.parse().ok()?)).filter(|_| is_volume_name(volume))
+        };
+        parse().ok_or_else(|| format!("{text:?} is not the name of a copy"))
+    }
+}
+
+impl TryFrom<String> for CopyId {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        text.parse()
+    }
+}
+
+impl From<CopyId> for String {
+    fn from(id: CopyId) -> Self {
+        id.to_string()
+    }
+}

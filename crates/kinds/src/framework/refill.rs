@@ -1,0 +1,77 @@
+//! A kind's part in a restore that gives an object other data than it has: that of a copy, or the data that such a restore has replaced.
+//!
+//! ```text
+//! plan --> one write replaces the object --> stop, for each of its users --> leftover
+//! ```
+
+use serde_json::Value;
+
+use super::kind::KindInfo;
+use super::restore::Present;
+
+/// The hooks of a kind whose data has copies.
+#[derive(Clone, Copy)]
+#[non_exhaustive]
+pub struct Refiller {
+    /// A cluster-scoped kind whose past objects name the copies, and the prefix of their names.
+    pub records: (&'static KindInfo, &'static str),
+    /// The name of an object's record.
+    pub record_of: fn(object: &Value) -> Option<&str>,
+    /// `record` is of the same moment as `past`.
+    pub has_copy: fn(past: &Value, record: Option<&Value>) -> bool,
+    pub plan: Plan,
+    /// The kind of the objects that use the data, and their field that names the object.
+    pub users: (&'static KindInfo, &'static str),
+    /// Whether a user of the object `name` must be deleted. `is_fresh` means that the object was replaced a moment ago.
+    pub stop: fn(user: &Value, name: &str, is_fresh: bool, now: &dyn Present) -> Option<Stop>,
+    /// What becomes of the data that `live` had.
+    pub leftover: fn(live: &Value, now: &dyn Present) -> Option<Leftover>,
+}
+
+/// Decides what happens to the data of `past`.
+pub type Plan = fn(past: &Value, record: Option<&Value>, live: Option<&Value>, wish: Wish<'_>, now: &dyn Present) -> Refill;
+
+/// Which data the user has asked for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Wish<'a> {
+    /// Only the very data that was deleted.
+    Undo,
+    /// The data that exists, or else a copy.
+    Objects,
+    LastCopy,
+    /// The copy of this name.
+    Copy(&'a str),
+}
+
+/// What happens to the data of a past object.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Refill {
+    /// It is restored as an object only, with a note about its copies.
+    No(Option<&'static str>),
+    /// A copy was asked for, and it has none.
+    Lacking(&'static str),
+    /// This new object takes its name, and is filled from the copy.
+    From { copy: String, object: Value },
+    /// The present object waits for that copy already, or has its data.
+    Begun { copy: String, is_waiting: bool },
+    /// It replaces an object that was filled from a copy, and gets its own data back.
+    Back(&'static str),
+}
+
+/// The deletion of a user.
+#[non_exhaustive]
+pub struct Stop {
+    /// Nothing would confirm a graceful one.
+    pub is_forced: bool,
+    pub note: String,
+}
+
+/// The data of a replaced object.
+#[non_exhaustive]
+pub struct Leftover {
+    pub note: String,
+    /// If the data is kept, the selection whose restore brings it back, as `KIND/NAME`.
+    pub selection: Option<String>,
+}

@@ -1,0 +1,167 @@
+//! Takes a copy from the node of its volume, while an order is open.
+
+use bytes::Bytes;
+use wheelhouse_apiserver::volume_copies as volumes;
+use wheelhouse_apiserver::volumes::VolumeRequest;
+use wheelhouse_archive::{ArchiveError, Repository, ResticFile};
+use wheelhouse_kinds::core::persistentvolume::copies::protocol::{Done, Listed, Report, Ticket};
+use wheelhouse_kinds::core::persistentvolume::copies::{Copies, CopyId, Mode, Volume, VolumeCopy};
+use wheelhouse_kinds::fleet::cluster::settings::table::VOLUME_BACKUP_QUOTA;
+use wheelhouse_meta::Status;
+
+use super::{
+    Answer, Manifest, PASSWORD, USER_AGENT, VolumeBackups, manifest_name, read_file, read_password, refusal, store_copies, takes_copies, unavailable,
+};
+use crate::keys::encode;
+
+/// Each attempt pauses the pods, so an agent that keeps crashing gets only this many for one order.
+const MAX_ATTEMPTS: u32 = 5;
+/// A week of copies has about a thousand indexes.
+const MAX_MANIFEST_FILES: usize = 20_000;
+/// The leader and users write to the same PersistentVolume.
+const MAX_CONFLICTS: usize = 8;
+
+impl VolumeBackups {
+    pub(super) async fn upload(&self, request: &VolumeRequest<'_>, name: &str, path: &str) -> Answer<Bytes> {
+        let volume = self.volume_of(request.node, name).await?;
+        let is_post = request.method == "POST";
+        match path {
+            "begin" if is_post => return self.begin(request, &volume).await.map(|ticket| encode(&ticket)),
+            "end" if is_post => return self.end(request, &volume).await.map(|()| encode(&())),
+            _ if !is_post && request.method != "GET" => return Err(Status::method_not_allowed().into()),
+            _ => {}
+        }
+        let created = volume.copies.repository.filter(|_| volume.copies.is_open() && volume.copies.attempts > 0);
+        let repository = self.archive()?.repository(name, created.ok_or_else(|| refusal("no copy of this volume is under way"))?);
+        if let Some(folder @ ("keys" | "index" | "snapshots")) = path.strip_suffix('/').filter(|_| !is_post) {
+            let files = repository.list(folder).await.map_err(unavailable)?;
+            return Ok(encode(&Vec::from_iter(files.iter().map(|(file, size)| Listed::new(file.name(), *size)))));
+        }
+        let file = ResticFile::parse(path).ok_or_else(Status::path_not_found)?;
+        if !is_post {
+            return read_file(request, &repository, &file).await;
+        }
+        self.charge(request.body.len()).await?;
+        match repository.put(&file, request.body.clone()).await.map_err(unavailable)? {
+            true => Ok(Bytes::new()),
+            false => Err(refusal(format!("the body is not the content of {file}"))),
+        }
+    }
+
+    async fn volume_of(&self, node: &str, name: &str) -> Answer<Volume> {
+        let volume = volumes::find(&self.newest_state().await?, name);
+        volume.filter(|volume| volume.node == node).ok_or_else(|| refusal(format!("no claim is bound to a volume {name} on node {node}")))
+    }
+
+    async fn charge(&self, bytes: usize) -> Answer<()> {
+        let quota = self.settings.borrow().read(&VOLUME_BACKUP_QUOTA);
+        self.usage.charge(self.archive()?, bytes as u64, quota).await
+    }
+
+    async fn begin(&self, request: &VolumeRequest<'_>, volume: &Volume) -> Answer<Option<Ticket>> {
+        let (order, now) = (volume.copies.ordered, self.service.clock.now());
+        if !volume.copies.is_open() || volume.mode == Mode::Off {
+            return Ok(None);
+        }
+        let mut ticket = Ticket::default();
+        let opened = match volume.copies.attempts {
+            MAX_ATTEMPTS.. => Err(refusal(format!("the agent of node {} began it {MAX_ATTEMPTS} times, and never reported a result", volume.node))),
+            _ => self.open_repository(volume, &mut ticket).await,
+        };
+        // A node that got an error here could not report it, and the tenant must learn the cause.
+        let created = match opened {
+            Ok(created) => created,
+            Err(status) => return self.edit(request, &volume.name, |copies| copies.end(order, Err(status.message.clone()), now)).await.map(|_| None),
+        };
+        let begin = |copies: &mut Copies| {
+            copies.attempts += 1;
+            copies.repository = Some(created);
+            copies.ended < order
+        };
+        (ticket.order, ticket.is_live) = (order, volume.mode == Mode::Live);
+        Ok(self.edit(request, &volume.name, begin).await?.then_some(ticket))
+    }
+
+    /// Returns the repository for the next copy, and puts its password on the ticket.
+    async fn open_repository(&self, volume: &Volume, ticket: &mut Ticket) -> Answer<i64> {
+        let (archive, now) = (self.archive()?, self.service.clock.now());
+        self.charge(0).await?;
+        if let Some(created) = volume.copies.repository.filter(|created| takes_copies(*created, now))
+            && let Some(password) = password_if_initialized(&archive.repository(&volume.name, created)).await.map_err(unavailable)?
+        {
+            ticket.password = password;
+            return Ok(created);
+        }
+        // One that restic has left without its `config` may have a key that fits no other, and so is never used again.
+        let mut created = now.as_secs();
+        while archive.repository(&volume.name, created).get_sealed(PASSWORD).await.map_err(unavailable)?.is_some() {
+            created += 1;
+        }
+        ticket.password = [(); 2].map(|()| uuid::Uuid::new_v4().simple().to_string()).concat();
+        ticket.is_new = true;
+        archive.note_repositories().await.map_err(unavailable)?;
+        archive.repository(&volume.name, created).put_sealed(PASSWORD, ticket.password.as_bytes()).await.map_err(unavailable)?;
+        Ok(created)
+    }
+
+    /// Succeeds for an order that has ended already, so that a node can repeat the request.
+    async fn end(&self, request: &VolumeRequest<'_>, volume: &Volume) -> Answer<()> {
+        let Report { order, result, .. } =
+            serde_json::from_slice(&request.body).map_err(|error| Status::bad_request(format!("invalid report: {error}")))?;
+        if order <= volume.copies.ended || order > volume.copies.ordered {
+            return Ok(());
+        }
+        let result = match result {
+            Ok(done) => self.write_manifest(volume, done).await?,
+            Err(cause) => Err(cause),
+        };
+        let now = self.service.clock.now();
+        self.edit(request, &volume.name, |copies| copies.end(order, result.clone(), now)).await.map(drop)
+    }
+
+    /// The inner error says why the report describes no copy.
+    async fn write_manifest(&self, volume: &Volume, done: Done) -> Answer<Result<VolumeCopy, String>> {
+        let files = done.files.iter().map(|file| ResticFile::parse(file)).collect::<Option<Vec<_>>>().unwrap_or_default();
+        let snapshots: Vec<&ResticFile> = files.iter().filter(|file| file.folder() == "snapshots").collect();
+        let (Some(created), [snapshot], ..=MAX_MANIFEST_FILES) = (volume.copies.repository, &snapshots[..], files.len()) else {
+            return Ok(Err("the node's report does not name one snapshot and its indexes".to_owned()));
+        };
+        let repository = self.archive()?.repository(&volume.name, created);
+        let has_snapshot = repository.get(snapshot, None).await.map_err(unavailable)?.is_some();
+        if !has_snapshot || password_if_initialized(&repository).await.map_err(unavailable)?.is_none() {
+            return Ok(Err("the bucket has lost files of the repository during the upload".to_owned()));
+        }
+        let now = self.service.clock.now();
+        let copy = VolumeCopy::new(CopyId::new(self.orders.borrow().cluster_id.clone(), &volume.name, created, now.as_micros()), &done, now);
+        let (namespace, claim, revision) = (volume.namespace.clone(), volume.claim.clone(), self.store.snapshot().revision());
+        let manifest = Manifest { copy, namespace, claim, revision, files: done.files };
+        repository.put_sealed(&manifest_name(manifest.copy.id.number), &encode(&manifest)).await.map_err(unavailable)?;
+        Ok(Ok(manifest.copy))
+    }
+
+    /// Stores what `change` makes of the volume's present state, unless that returns false.
+    async fn edit(&self, request: &VolumeRequest<'_>, name: &str, change: impl Fn(&mut Copies) -> bool) -> Answer<bool> {
+        let mut conflicts = 0;
+        loop {
+            let mut volume = self.volume_of(request.node, name).await?;
+            if !change(&mut volume.copies) {
+                return Ok(false);
+            }
+            match store_copies(&request.loopback.clone().user_agent(USER_AGENT), &volume).await {
+                Ok(()) => return Ok(true),
+                Err(error) if error.is_conflict() && conflicts < MAX_CONFLICTS => conflicts += 1,
+                Err(error) => return Err(Status::service_unavailable(format!("failed to update the PersistentVolume {name}: {error}")).into()),
+            }
+        }
+    }
+}
+
+async fn password_if_initialized(repository: &Repository) -> Result<Option<String>, ArchiveError> {
+    if repository.get(&ResticFile::config(), None).await?.is_none() {
+        return Ok(None);
+    }
+    match read_password(repository).await {
+        Err(error) if error.is_corrupt() => Ok(None),
+        read => read,
+    }
+}
