@@ -99,6 +99,9 @@ pub fn public(kind: Kind, stored: &Value) -> Value {
                 spec["version"] = super::version::desired(&cluster).into();
                 status["upgrade"] = json!(order);
             }
+            if cluster.declared_version().is_some() {
+                spec["version"] = super::version::shown(&cluster).into();
+            }
         }
         Kind::NodeGroup => {
             spec["spot"] = (spec["spot"] == true).into();
