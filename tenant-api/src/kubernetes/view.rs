@@ -88,6 +88,7 @@ pub fn public(kind: Kind, stored: &Value) -> Value {
     // Zero values are not stored. A manifest that spells one out must not look out of sync.
     match kind {
         Kind::Cluster => {
+            super::managers::to_view(&mut metadata);
             spec["suspended"] = (spec["suspended"] == true).into();
             spec["deletionProtection"] = (spec["deletionProtection"] == true).into();
             for setting in Setting::all_annotated() {

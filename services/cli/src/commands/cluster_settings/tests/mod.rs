@@ -92,6 +92,7 @@ async fn manifest_keeps_its_spelling_of_a_setting() {
         let spelled = example.as_str().map_or(example.clone(), |text| format!(" {text}").into());
         let applied = user.apply("flux", json!({setting.name: spelled})).await.unwrap();
         assert_eq!(applied["spec"][setting.name], spelled);
+        assert_eq!(applied["metadata"]["managedFields"][0]["fieldsV1"]["f:spec"][format!("f:{}", setting.name)], json!({}), "{applied}");
         assert_eq!(user.read().await, example);
     }
     // A setting in the spec has only one spelling, and shows its default too.
