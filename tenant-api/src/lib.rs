@@ -33,7 +33,6 @@ pub mod kubeconfigs;
 mod kubernetes;
 pub mod limits;
 mod logs;
-mod maintenance;
 pub mod node_groups;
 pub mod node_tokens;
 mod nodes;
@@ -47,7 +46,6 @@ mod schemas;
 pub mod serve;
 pub mod state;
 pub mod tenants;
-mod time_to_live;
 pub mod versions;
 
 use std::sync::Arc;

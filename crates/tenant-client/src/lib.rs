@@ -21,7 +21,6 @@ mod reply;
 mod restore;
 mod routes;
 mod upgrade;
-mod unattended;
 mod url;
 
 pub use api::Api;

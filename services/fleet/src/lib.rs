@@ -37,7 +37,6 @@ pub mod tenant;
 #[cfg(test)]
 mod testing;
 mod tombstones;
-pub mod unattended;
 
 use std::sync::Arc;
 

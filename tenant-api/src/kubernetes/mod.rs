@@ -11,7 +11,6 @@
 
 mod addresses;
 mod discovery;
-mod managers;
 mod read;
 mod rules;
 mod status;

@@ -35,21 +35,7 @@ const TENANT_API: Crate = Crate {
             "cluster_access",
         ],
         // The operations.
-        &[
-            "versions",
-            "time_to_live",
-            "accounts",
-            "api_keys",
-            "clusters",
-            "credentials",
-            "kubeconfigs",
-            "node_tokens",
-            "nodes",
-            "node_groups",
-            "maintenance",
-            "logs",
-            "tenants",
-        ],
+        &["versions", "accounts", "api_keys", "clusters", "credentials", "kubeconfigs", "node_tokens", "nodes", "node_groups", "logs", "tenants"],
         // The fronts.
         &["rest", "openapi", "kubernetes", "console"],
         // The wiring.

@@ -23,7 +23,6 @@ mod limits;
 mod removal;
 mod replicas;
 mod restores;
-mod settings;
 mod status;
 mod system_size;
 mod triggers;

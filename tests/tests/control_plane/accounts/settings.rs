@@ -19,12 +19,10 @@ fn settings_are_changed_by_name_and_carried() {
     assert_eq!(tenant.run(&["cluster", "settings", "shop", "deletionProtection="]).code, 2);
     assert_eq!(settings("shop"), examples(|_| false));
 
-    // A protected cluster cannot expire.
-    let is_set = |setting: &Setting| setting.name != "expiresAt";
-    for setting in Setting::all_public().filter(|setting| is_set(setting)) {
+    for setting in Setting::all_public() {
         tenant.run(&["cluster", "settings", "shop", &format!("{}={}", setting.name, setting.example)]).ok();
     }
-    assert_eq!(settings("shop"), examples(is_set));
+    assert_eq!(settings("shop"), examples(|_| true));
     the_parameters_take_effect(&tenant.kubectl("shop"));
     until("the cluster is archived", SOON, || run(tenant, "cluster backups shop")["spans"].get(0).map(drop));
     run(tenant, "cluster create copy --from shop --wait");

@@ -22,7 +22,6 @@ mod operations;
 mod plan;
 mod sickness;
 mod stopped;
-mod unattended;
 mod watcher;
 mod world;
 

@@ -18,7 +18,6 @@ mod settings;
 mod shutdown;
 mod storage;
 mod supervision;
-mod unattended;
 mod versions;
 mod volume_copies;
 mod volume_undo;

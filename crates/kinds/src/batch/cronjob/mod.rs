@@ -3,7 +3,7 @@
 mod columns;
 mod schedule;
 mod validate;
-pub(crate) mod zone;
+mod zone;
 
 pub mod reconcile;
 

@@ -15,7 +15,6 @@ pub mod pod_ranges;
 pub mod public_issuer;
 mod quota;
 pub mod settings;
-pub mod unattended;
 pub mod upgrade;
 mod validate;
 
@@ -274,7 +273,6 @@ impl TypedKind for ClusterKind {
         let mut verdict = validate::create(object);
         upgrade::validate(object, None, cx.now, &mut verdict);
         settings::validate(object, None, &mut verdict);
-        unattended::validate(object, None, cx.now, &mut verdict);
         verdict
     }
 
@@ -288,7 +286,6 @@ impl TypedKind for ClusterKind {
         let mut verdict = validate::update(new, old);
         upgrade::validate(new, Some(old), cx.now, &mut verdict);
         settings::validate(new, Some(old), &mut verdict);
-        unattended::validate(new, Some(old), cx.now, &mut verdict);
         verdict
     }
 

@@ -48,8 +48,7 @@ impl Shared {
         }
         state.marker = marker;
         if marker.is_some() {
-            // If the clock has gone back, either time may be the wrong one.
-            state.push(Record::Loss(Cause::Crash, Times { earliest: latest.min(now), latest: latest.max(now) }));
+            state.push(Record::Loss(Cause::Crash, Times { earliest: latest.min(now), latest: now }));
         }
         Ok(())
     }
