@@ -10,12 +10,13 @@ use axum::http::{HeaderMap, StatusCode};
 use serde_json::{Value, json};
 use wheelhouse_client::ClientError;
 use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, MAX_CREDENTIAL_DAYS, MAX_REVOKED, member_name};
+use wheelhouse_kinds::fleet::annotations::MAX_CLUSTER_TTL;
 use wheelhouse_kinds::fleet::api_key::{ApiKeySpec, KUBERNETES_SCOPE, ROLE_SCOPE};
 use wheelhouse_kinds::fleet::{ApiKey, Grant, Object, Role, tenant_namespace};
 use wheelhouse_kinds::time::{api_time, timestamp};
 use wheelhouse_tenant_types::parse::ROLE_KEY_PREFIX;
 pub use wheelhouse_tenant_types::{ApiKey as PublicKey, ApiKeyRequest as Create, NewApiKey as MadeKey};
-use wheelhouse_tenant_types::{RoleKeyRequest, UserQuery};
+use wheelhouse_tenant_types::{LimitedKey, LimitedKeyRequest, RoleKeyRequest, UserQuery};
 
 use crate::accounts::account_settings;
 use crate::accounts::stored_keys::{delete, of_user};
@@ -28,6 +29,7 @@ use crate::problem::Problem;
 use crate::record;
 use crate::state::App;
 use crate::state::live::version_of;
+use crate::time_to_live;
 
 const WHAT: &str = "API key";
 
@@ -66,6 +68,17 @@ fn plan(request: &RoleKeyRequest, settings: &AccountSettingsSpec) -> Result<(Opt
 }
 
 pub async fn make(app: &App, caller: &Caller, request: &RoleKeyRequest, draw: &mut Draw) -> Result<MadeKey, Problem> {
+    make_limited(app, caller, &LimitedKeyRequest::new(request.clone(), None), draw).await
+}
+
+/// A key with a maximum for its clusters' time to live passes it on to the keys that it creates.
+pub(crate) async fn make_limited(app: &App, caller: &Caller, limited: &LimitedKeyRequest, draw: &mut Draw) -> Result<MadeKey, Problem> {
+    let request = &limited.key;
+    let asked = limited.max_cluster_ttl_seconds.map(|seconds| time_to_live::allowed(caller, "maxClusterTTLSeconds", seconds)).transpose()?;
+    let max_cluster_ttl = asked.or(time_to_live::maximum(caller)).map(|ttl| ttl.as_secs());
+    if asked.is_some() {
+        time_to_live::require_hosts_expire(app).await?;
+    }
     let (settings, now) = (settings_of(app, caller.id()).await?.spec, app.clock.now());
     let (grant, lifetime) = plan(request, &settings)?;
     if grant.is_some() || lifetime.is_some() {
@@ -84,12 +97,13 @@ pub async fn make(app: &App, caller: &Caller, request: &RoleKeyRequest, draw: &m
     wanted.spec.expires_at = lifetime.map(|lifetime| api_time(now.plus(lifetime)));
     wanted.spec.created_by = caller.user().to_owned();
     lineage::record(&mut wanted.metadata, caller);
+    MAX_CLUSTER_TTL.set(&mut wanted.metadata, max_cluster_ttl.as_ref());
     let problem = |error: ClientError| Problem::from_client(WHAT, &key.id, &error);
     let stored: ApiKey = match caller.api_keys().create(&wanted).await {
         Err(error) if error.is_already_exists() && draw.repeats() => {
             let stored: ApiKey = caller.api_keys().get(&key.id).await.map_err(problem)?;
             draw.still_repeatable(stored.metadata.creation_timestamp.as_ref().map(timestamp), now)?;
-            let rights = |key: &ApiKey| json!([key.spec.hash, key.spec.role, key.spec.clusters, key.spec.expires_at.is_some()]);
+            let rights = |key: &ApiKey| json!([key.spec.hash, key.spec.role, key.spec.clusters, key.spec.expires_at.is_some(), limited_key(key).max_cluster_ttl_seconds]);
             if rights(&stored) != rights(&wanted) || (draw.fingerprint().is_some() && stored.spec.description != wanted.spec.description) {
                 return Err(crate::idempotency::reused());
             }
@@ -99,14 +113,23 @@ pub async fn make(app: &App, caller: &Caller, request: &RoleKeyRequest, draw: &m
     };
     let made = public(&stored);
     record::created(&key.id);
-    record::difference("key", &Value::Null, &made);
+    record::difference("key", &Value::Null, &limited_key(&stored));
     record::access_changed();
     Ok(MadeKey { key: made, text: key.text })
 }
 
 pub async fn all(caller: &Caller, query: &Page) -> Result<Items<PublicKey>, Problem> {
+    let Items { items, next } = all_limited(caller, query).await?;
+    Ok(Items { items: items.into_iter().map(|limited| limited.key).collect(), next })
+}
+
+pub(crate) async fn all_limited(caller: &Caller, query: &Page) -> Result<Items<LimitedKey>, Problem> {
     let list: Value = caller.api_keys().list(&query.options()?).await.map_err(|error| Problem::from_client(WHAT, "", &error))?;
-    Ok(page(&list, |item| serde_json::from_value(item.clone()).ok().map(|key| public(&key))))
+    Ok(page(&list, |item| serde_json::from_value(item.clone()).ok().map(|key| limited_key(&key))))
+}
+
+fn limited_key(key: &ApiKey) -> LimitedKey {
+    LimitedKey::new(public(key), MAX_CLUSTER_TTL.get(&key.metadata))
 }
 
 /// Revokes a key, unless it is the last way in for an owner.
@@ -175,15 +198,24 @@ fn secret_scope(request: &RoleKeyRequest) -> String {
     if is_plain { kind.to_owned() } else { json!([kind, request.role, request.clusters, request.ttl_seconds]).to_string() }
 }
 
-pub async fn create(
-    State(app): State<App>,
-    caller: Caller,
-    headers: HeaderMap,
-    sent: Sent<RoleKeyRequest>,
-) -> Result<(StatusCode, Json<MadeKey>), Problem> {
+type Created = Result<(StatusCode, Json<MadeKey>), Problem>;
+
+pub async fn create(app: State<App>, caller: Caller, headers: HeaderMap, sent: Sent<RoleKeyRequest>) -> Created {
+    create_limited(app, caller, headers, sent.cast()).await
+}
+
+/// `POST /v1/api-keys`
+pub(crate) async fn create_limited(State(app): State<App>, caller: Caller, headers: HeaderMap, sent: Sent<LimitedKeyRequest>) -> Created {
     let request = sent.read()?;
-    let mut draw = Idempotency::of_request(&headers, &sent.bytes)?.draw(&app, &caller, &secret_scope(&request));
-    Ok((StatusCode::CREATED, Json(make(&app, &caller, &request, &mut draw).await?)))
+    let limit = request.max_cluster_ttl_seconds.or(time_to_live::maximum(&caller).map(|ttl| ttl.as_secs()));
+    let scope = secret_scope(&request.key) + &limit.map(|seconds| format!(" for clusters of {seconds} s")).unwrap_or_default();
+    let mut draw = Idempotency::of_request(&headers, &sent.bytes)?.draw(&app, &caller, &scope);
+    Ok((StatusCode::CREATED, Json(make_limited(&app, &caller, &request, &mut draw).await?)))
+}
+
+/// `GET /v1/api-keys`
+pub(crate) async fn list_limited(caller: Caller, Query(query): Query<Page>) -> Result<Json<Items<LimitedKey>>, Problem> {
+    all_limited(&caller, &query).await.map(Json)
 }
 
 pub async fn list(caller: Caller, Query(query): Query<Page>) -> Result<Json<Items<PublicKey>>, Problem> {

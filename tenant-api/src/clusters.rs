@@ -6,6 +6,7 @@ pub(crate) mod allowed_addresses;
 pub(crate) mod backups;
 pub(crate) mod cluster_settings;
 pub(crate) mod deletion_protection;
+pub(crate) mod expiry;
 pub(crate) mod import;
 pub mod issuer;
 pub(crate) mod metrics;
@@ -18,12 +19,14 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
+use wheelhouse_base::{Clock, SystemClock, rfc3339};
 use wheelhouse_client::{ClientError, ListOptions, PatchKind};
-use wheelhouse_kinds::fleet::cluster::settings::{self, table::DELETION_PROTECTION};
+use wheelhouse_kinds::fleet::cluster::settings::{self, table::DELETION_PROTECTION, table::EXPIRES_AT};
+use wheelhouse_kinds::fleet::cluster::unattended::Author;
 use wheelhouse_kinds::fleet::{self, Annotation, Cluster, Role};
 use wheelhouse_kinds::plan::DeleteOptions;
 pub use wheelhouse_tenant_types::{Cluster as PublicCluster, ClusterState, Restore as PublicRestore};
-use wheelhouse_tenant_types::{ClusterAccessRequest, ClusterPatch, ClusterRequest, Network, NewClusterRequest, SettingValues, parse};
+use wheelhouse_tenant_types::{ClusterAccessRequest, ClusterPatch, ClusterRequest, Network, NewClusterRequest, SettingValues, ShownCluster, parse};
 
 use self::backups::{clone, restore};
 use crate::auth::Caller;
@@ -57,6 +60,7 @@ pub(crate) struct Extras {
     pub settings: SettingValues,
     pub public_issuer: Option<bool>,
     pub allowed_addresses: Option<Vec<String>>,
+    pub ttl_seconds: Option<u64>,
 }
 
 #[derive(Default)]
@@ -87,7 +91,13 @@ pub(crate) async fn make_empty(app: &App, caller: &Caller, request: Create, extr
     if let Some(ranges) = request.additional_pod_cidrs {
         spec["additionalPodCIDRs"] = ranges.into();
     }
+    expiry::add_to_new(app, caller, &mut spec, extras.ttl_seconds).await?;
     submit(caller, &request.name, spec, idempotency).await
+}
+
+/// Records the caller as the author of those of `fields` that make the service act later.
+pub(crate) fn sign(caller: &Caller, fields: &Value, object: &mut Value) {
+    Author::new(caller.user(), &caller.key().id, SystemClock.now()).sign(fields, object);
 }
 
 /// Creates a Cluster with this spec, within the account's quota. `spec` may have any setting.
@@ -99,6 +109,9 @@ pub(crate) async fn submit(caller: &Caller, name: &str, spec: Value, idempotency
         "metadata": {"name": name, "namespace": caller.namespace(), "finalizers": [fleet::cluster::FINALIZER]},
     });
     wheelhouse_meta::patch::merge_value(&mut object, settings::merge_patch(&spec));
+    let mut authors = json!({});
+    sign(caller, &spec, &mut authors);
+    wheelhouse_meta::patch::merge_value(&mut object, authors);
     crate::clusters::backups::deleted::mark_undeleted(&mut object);
     idempotency.check_reuse(&caller.clusters(), "cluster", "").await?;
     // A retry changes nothing, so it records no settings.
@@ -109,10 +122,10 @@ pub(crate) async fn submit(caller: &Caller, name: &str, spec: Value, idempotency
     made.map_err(|error| quota(caller, &error).unwrap_or_else(|| Problem::from_client("cluster", name, &error)))
 }
 
-type Accepted = Result<(StatusCode, Json<PublicCluster>), Problem>;
+type Accepted<T = ShownCluster> = Result<(StatusCode, Json<T>), Problem>;
 
-pub async fn create(app: State<App>, caller: Caller, headers: HeaderMap, sent: Sent<ClusterAccessRequest>) -> Accepted {
-    create_with_settings(app, caller, headers, sent.cast()).await
+pub async fn create(app: State<App>, caller: Caller, headers: HeaderMap, sent: Sent<ClusterAccessRequest>) -> Accepted<PublicCluster> {
+    create_with_settings(app, caller, headers, sent.cast()).await.map(|(status, Json(shown))| (status, Json(shown.cluster)))
 }
 
 /// `POST /v1/clusters`
@@ -121,7 +134,7 @@ pub(crate) async fn create_with_settings(State(app): State<App>, caller: Caller,
     // Checked first, because serde's error would not name the field.
     let network = fields.get("network").filter(|network| !network.is_null()).cloned();
     network.iter().try_for_each(|network| check_types("network", network, &field("ClusterRequest", "network")))?;
-    let NewClusterRequest { access: ClusterAccessRequest { cluster, public_issuer, allowed_addresses }, settings, .. } = sent.read()?;
+    let NewClusterRequest { access: ClusterAccessRequest { cluster, public_issuer, allowed_addresses }, settings, ttl_seconds, .. } = sent.read()?;
     let ClusterRequest { name, replicas, version, network: _, additional_pod_cidrs, from, deletion_protection } = cluster;
     let request = Create { name, replicas, version, network, additional_pod_cidrs };
     let mut settings = settings.unwrap_or_default();
@@ -130,13 +143,13 @@ pub(crate) async fn create_with_settings(State(app): State<App>, caller: Caller,
         return Err(Problem::invalid(name, "is given twice; remove it from `settings`"));
     }
     settings.values.extend(deletion_protection.map(|is_on| (DELETION_PROTECTION.setting.name.to_owned(), is_on.into())));
-    let extras = Extras { settings, public_issuer, allowed_addresses };
+    let extras = Extras { settings, public_issuer, allowed_addresses, ttl_seconds };
     let idempotency = Idempotency::of_request(&headers, &sent.bytes)?;
     let cluster = match from {
         Some(from) => clone::make(&app, &caller, request, &from, extras, &idempotency).await?,
         None => make_empty(&app, &caller, request, extras, &idempotency).await?,
     };
-    Ok((StatusCode::ACCEPTED, Json(public(&app, &cluster))))
+    Ok((StatusCode::ACCEPTED, Json(shown(&app, &cluster))))
 }
 
 /// What a refusal over the quota is to the tenant. The system control plane holds the quota, so that no two processes exceed it together.
@@ -151,13 +164,18 @@ pub(crate) fn quota(caller: &Caller, error: &ClientError) -> Option<Problem> {
 
 /// One page of the clusters that the caller has a role on.
 pub async fn all(app: &App, caller: &Caller, query: &Page) -> Result<Items<PublicCluster>, Problem> {
+    let Items { items, next } = all_shown(app, caller, query).await?;
+    Ok(Items { items: items.into_iter().map(|shown| shown.cluster).collect(), next })
+}
+
+pub(crate) async fn all_shown(app: &App, caller: &Caller, query: &Page) -> Result<Items<ShownCluster>, Problem> {
     if caller.account_role().is_none() {
         // The system's `continue` token would name a cluster that the caller must not see.
         let visible = stored(caller).await?.into_iter().filter(|cluster| caller.role_on(cluster.name()).is_some());
-        return query.cut(visible.map(|cluster| public(app, &cluster)).collect(), |cluster| &cluster.name);
+        return query.cut(visible.map(|cluster| shown(app, &cluster)).collect(), |cluster| &cluster.name);
     }
     let list: Value = caller.clusters().list(&query.options()?).await.map_err(|error| Problem::from_client("cluster", "", &error))?;
-    Ok(page(&list, |item| serde_json::from_value::<Cluster>(item.clone()).ok().map(|cluster| public(app, &cluster))))
+    Ok(page(&list, |item| serde_json::from_value::<Cluster>(item.clone()).ok().map(|cluster| shown(app, &cluster))))
 }
 
 /// All Cluster objects of the account, whatever the caller's role. The quota bounds their number.
@@ -169,9 +187,18 @@ pub async fn list(State(app): State<App>, caller: Caller, Query(query): Query<Pa
     all(&app, &caller, &query).await.map(Json)
 }
 
-pub async fn get(State(app): State<App>, caller: Caller, Path(name): Path<String>, Query(wait): Query<Wait>) -> Result<Json<PublicCluster>, Problem> {
-    let cluster: Cluster = wait.read(&caller.clusters(), "cluster", &name).await?;
-    Ok(Json(public(&app, &cluster)))
+/// `GET /v1/clusters`
+pub(crate) async fn list_shown(State(app): State<App>, caller: Caller, Query(query): Query<Page>) -> Result<Json<Items<ShownCluster>>, Problem> {
+    all_shown(&app, &caller, &query).await.map(Json)
+}
+
+pub async fn get(app: State<App>, caller: Caller, name: Path<String>, wait: Query<Wait>) -> Result<Json<PublicCluster>, Problem> {
+    Ok(Json(get_shown(app, caller, name, wait).await?.0.cluster))
+}
+
+/// `GET /v1/clusters/{name}`
+pub(crate) async fn get_shown(app: State<App>, caller: Caller, name: Path<String>, wait: Query<Wait>) -> Result<Json<ShownCluster>, Problem> {
+    Ok(Json(shown(&app, &wait.read(&caller.clusters(), "cluster", &name).await?)))
 }
 
 /// The caller's cluster of that name. One that the caller has no role on is not found.
@@ -227,7 +254,14 @@ pub(crate) async fn patch_spec(caller: &Caller, name: &str, spec: Value) -> Resu
         return Err(Problem::bad_request("the patch is empty; set `replicas` or `suspended`, or `deletionProtection`, or `additionalPodCIDRs`"));
     }
     let before = find(caller, name).await?.fields();
-    let patched = caller.clusters().patch::<Cluster>(name, "", PatchKind::Merge, "", &settings::merge_patch(&spec)).await;
+    let mut patch = settings::merge_patch(&spec);
+    sign(caller, &spec, &mut patch);
+    let patched = caller.clusters().patch::<Cluster>(name, "", PatchKind::Merge, "", &patch).await;
+    if let Ok(cluster) = &patched
+        && spec.get(EXPIRES_AT.setting.name).is_some()
+    {
+        expiry::require_not_deleting(cluster)?;
+    }
     if let Ok(cluster) = &patched {
         let after = cluster.fields();
         for field in spec.as_object().into_iter().flat_map(|fields| fields.keys()).filter(|field| before[*field] != after[*field]) {
@@ -251,14 +285,13 @@ fn order_patch(cluster: &Cluster, spec: &Value, history: &Annotation<[String]>, 
     history.set_in(json!({"metadata": {"resourceVersion": cluster.metadata.resource_version}, "spec": spec}), entries.as_slice())
 }
 
-pub async fn patch(
-    State(app): State<App>,
-    caller: Caller,
-    Path(name): Path<String>,
-    sent: Sent<ClusterPatch>,
-) -> Result<Json<PublicCluster>, Problem> {
-    let cluster = apply_patch(&app, &caller, &name, sent.read()?).await?;
-    Ok(Json(public(&app, &cluster)))
+pub async fn patch(app: State<App>, caller: Caller, name: Path<String>, sent: Sent<ClusterPatch>) -> Result<Json<PublicCluster>, Problem> {
+    Ok(Json(patch_shown(app, caller, name, sent).await?.0.cluster))
+}
+
+/// `PATCH /v1/clusters/{name}`
+pub(crate) async fn patch_shown(app: State<App>, caller: Caller, name: Path<String>, sent: Sent<ClusterPatch>) -> Result<Json<ShownCluster>, Problem> {
+    Ok(Json(shown(&app, &apply_patch(&app, &caller, &name, sent.read()?).await?)))
 }
 
 pub async fn remove(caller: &Caller, name: &str) -> Result<(), Problem> {
@@ -305,6 +338,14 @@ pub(crate) fn state(cluster: &Cluster) -> ClusterState {
 pub(crate) fn ready_replicas(cluster: &Cluster) -> usize {
     // A suspended replica keeps the status that it last reported.
     cluster.status.iter().flat_map(|status| &status.members).filter(|member| member.ready && !cluster.spec.suspended).count()
+}
+
+/// [`public`] with the fields that its type cannot get.
+pub(crate) fn shown(app: &App, cluster: &Cluster) -> ShownCluster {
+    let mut shown = ShownCluster::from(public(app, cluster));
+    shown.expires_at = cluster.expires_at().filter(|_| !cluster.spec.deletion_protection).map(rfc3339);
+    shown.auto_upgraded_from = cluster.declared_version().map(|minor| minor.to_string());
+    shown
 }
 
 pub fn public(app: &App, cluster: &Cluster) -> PublicCluster {

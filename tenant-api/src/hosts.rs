@@ -1,7 +1,9 @@
 //! Which builds the hosts run. A feature is offered only once all of them have it.
 
+use serde_json::Value;
 use wheelhouse_client::ListOptions;
-use wheelhouse_kinds::fleet::host::all_know_identity;
+use wheelhouse_kinds::fleet::cluster::settings::{self, ClusterSettings};
+use wheelhouse_kinds::fleet::host::{all_know_identity, capabilities};
 use wheelhouse_kinds::fleet::{self, Host};
 
 use crate::problem::Problem;
@@ -31,4 +33,13 @@ pub(crate) async fn require_hosts(app: &App, all_know: impl Fn(&[Host]) -> bool)
         return Ok(());
     }
     Err(Problem::conflict("some hosts of the service run an older build that does not support this; ask the operator to upgrade all hosts"))
+}
+
+/// Fails with 409 if a host would ignore a setting outside the spec. A reset always passes.
+pub(crate) async fn require_settings(app: &App, fields: &Value) -> Result<(), Problem> {
+    let annotated = ClusterSettings::annotated_in(&settings::merge_patch(fields));
+    if annotated.is_empty() {
+        return Ok(());
+    }
+    require_hosts(app, move |hosts| capabilities::all_know_settings(hosts, &annotated)).await
 }

@@ -33,6 +33,7 @@ pub mod kubeconfigs;
 mod kubernetes;
 pub mod limits;
 mod logs;
+mod maintenance;
 pub mod node_groups;
 pub mod node_tokens;
 mod nodes;
@@ -46,6 +47,7 @@ mod schemas;
 pub mod serve;
 pub mod state;
 pub mod tenants;
+mod time_to_live;
 pub mod versions;
 
 use std::sync::Arc;

@@ -5,22 +5,14 @@ pub(crate) mod old_provider;
 use axum::Json;
 use axum::extract::State;
 use axum::http::HeaderMap;
-use jiff::ToSpan;
-use jiff::civil::{Date, date};
 use wheelhouse_kinds::fleet::cluster::upgrade::{self, Refusal};
 use wheelhouse_schema::Minor;
+pub(crate) use wheelhouse_tenant_types::releases::describe;
 use wheelhouse_tenant_types::{Version, VersionState, Versions, parse};
 
 use crate::auth::Caller;
 use crate::problem::Problem;
 use crate::state::App;
-
-/// For each minor: the month in which Kubernetes released it, and whether Wheelhouse has passed its conformance suite.
-const RELEASES: [(Date, bool); Minor::COUNT] = [(date(2025, 12, 1), true), (date(2026, 4, 1), true), (date(2026, 8, 1), false)];
-
-/// Kubernetes patches a minor for this many months after the month of its release.
-const SUPPORTED_MONTHS: i32 = 14;
-const DEPRECATED_MONTHS: i32 = 12;
 
 /// `GET /v1/versions`
 pub async fn list(State(app): State<App>, _: Caller, headers: HeaderMap) -> Result<Json<Versions>, Problem> {
@@ -38,25 +30,6 @@ pub(crate) async fn described(app: &App) -> Result<Vec<Version>, Problem> {
 /// The minors that all hosts serve.
 pub(crate) async fn offered(app: &App) -> Result<Vec<Minor>, Problem> {
     Ok(crate::hosts::list(app, "list of versions").await?.map_or_else(|| vec![Minor::UNRECORDED], |hosts| upgrade::offered(&hosts)))
-}
-
-pub(crate) fn describe(minor: Minor, today: Date) -> Version {
-    let (released, is_conformant) = RELEASES[minor.index()];
-    let deprecated = released.saturating_add((SUPPORTED_MONTHS + 1).months());
-    let expires = deprecated.saturating_add(DEPRECATED_MONTHS.months());
-    // A build that runs for years must still create clusters, so its default does not expire.
-    let state = if today >= expires && minor != Minor::FOR_NEW_CLUSTERS {
-        VersionState::Expired
-    } else if !is_conformant {
-        // Clients take a deprecated version for one that was supported.
-        VersionState::Preview
-    } else if today >= deprecated {
-        VersionState::Deprecated
-    } else {
-        VersionState::Supported
-    };
-    let released_in = released.strftime("%Y-%m").to_string();
-    Version { version: minor.to_string(), state, released_in, deprecated_on: deprecated.to_string(), expires_on: expires.to_string() }
 }
 
 /// Parses the version in the request's `field`. The `v` is optional.
@@ -87,6 +60,7 @@ pub(crate) async fn require_offered(app: &App, version: &str) -> Result<(), Prob
 
 #[cfg(test)]
 mod tests {
+    use jiff::civil::date;
     use serde_json::json;
 
     use super::*;

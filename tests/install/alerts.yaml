@@ -203,6 +203,16 @@ tests:
         eval_time: 11m
         exp_samples:
           - {labels: '{alertname="WheelhouseManyClustersAffected", condition="Deleting", reason="Replicas"}', value: 1}
+  - name: the offered agent has failed in a window
+    interval: 1m
+    input_series:
+      - {series: 'wheelhouse_fleet_agent_failures{instance="a"}', values: 0 0 1x10}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 6m, exp_samples: []}
+      - expr: count without (alertstate, severity, job) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="WheelhouseAgentHeld"}', value: 1}
   - name: the system cluster has no leader
     interval: 1m
     input_series:

@@ -270,7 +270,8 @@ impl Vm {
     /// Ids of containers that run in the machine's containerd, sandboxes too.
     pub fn running(&self) -> Vec<String> {
         let tasks = self.ctr(&["tasks", "list"]);
-        tasks.lines().filter(|line| line.contains("RUNNING")).filter_map(|line| line.split_whitespace().next().map(str::to_owned)).collect()
+        let ids = tasks.lines().filter(|line| line.contains("RUNNING")).filter_map(|line| line.split_whitespace().next().map(str::to_owned));
+        ids.collect::<BTreeSet<_>>().into_iter().collect()
     }
 
     /// What a node leaves on its machine when it has left: interfaces, tables, routes, cgroups, mounts, processes, files. One line each.

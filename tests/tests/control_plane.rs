@@ -46,6 +46,8 @@ mod service_model;
 mod terraform;
 #[path = "terraform_modules.rs"]
 mod terraform_modules;
+#[path = "control_plane/unattended/mod.rs"]
+mod unattended;
 #[path = "control_plane/usage_history/mod.rs"]
 mod usage_history;
 #[path = "control_plane/versions/main.rs"]

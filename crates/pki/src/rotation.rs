@@ -135,6 +135,14 @@ impl ClusterBundle {
         self.rotations.revision
     }
 
+    /// Replaces all keys that sign, and trusts none of the old ones. The data keys stay, because they open the archive.
+    pub fn replace_signers(&mut self, ca: &Authority, service_account_key: &RsaKey, now: Timestamp) -> Result<(), BundleError> {
+        let kept = self.rotations.clone();
+        let rotations = Rotations { revision: kept.revision + 1, ca: None, front_proxy_ca: None, service_account: None, ..kept };
+        *self = Self { data_key: self.data_key, rotations, ..Self::with_authority(self.cluster.clone(), ca, service_account_key, now)? };
+        Ok(())
+    }
+
     /// `None` unless the key is being rotated.
     pub fn stage_of(&self, kind: KeyKind) -> Option<Stage> {
         let rotations = &self.rotations;

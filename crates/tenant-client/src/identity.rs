@@ -11,7 +11,7 @@ use crate::url::{form, item, with_query};
 use crate::{Api, ApiError, Reply};
 
 const WHOAMI: &str = "/v1/whoami";
-const SETTINGS: &str = "/v1/settings";
+pub(crate) const SETTINGS: &str = "/v1/settings";
 const MEMBERS: &str = "/v1/members";
 const PROVIDERS: &str = "/v1/identity-providers";
 

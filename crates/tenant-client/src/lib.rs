@@ -21,6 +21,7 @@ mod reply;
 mod restore;
 mod routes;
 mod upgrade;
+mod unattended;
 mod url;
 
 pub use api::Api;

@@ -22,7 +22,7 @@ pub struct Agents {
 }
 
 /// A build of `wheelhouse-node`.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct AgentBuild {

@@ -65,12 +65,17 @@ pub struct NewClusterRequest {
     /// Settings by name, which are stored together with the cluster. A clone inherits some of those that are omitted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub settings: Option<SettingValues>,
+    /// Time to live, after which the cluster is deleted with all its volumes. Defaults to the account's `defaultClusterTTLSeconds`, unless
+    /// the cluster has deletion protection or the setting `expiresAt`.
+    #[serde(rename = "ttlSeconds", skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 60, maximum = 2_592_000)]
+    pub ttl_seconds: Option<u64>,
 }
 
 impl NewClusterRequest {
     /// Omits empty settings, because an older service refuses the field.
     pub fn new(access: ClusterAccessRequest, settings: SettingValues) -> Self {
-        Self { access, settings: (!settings.values.is_empty()).then_some(settings) }
+        Self { access, settings: (!settings.values.is_empty()).then_some(settings), ttl_seconds: None }
     }
 }
 
@@ -89,6 +94,7 @@ struct FlatClusterRequest {
     public_issuer: Option<bool>,
     allowed_addresses: Option<Vec<String>>,
     settings: Option<SettingValues>,
+    ttl_seconds: Option<u64>,
 }
 
 impl From<FlatClusterRequest> for NewClusterRequest {
@@ -96,7 +102,7 @@ impl From<FlatClusterRequest> for NewClusterRequest {
         let FlatClusterRequest { name, replicas, version, network, additional_pod_cidrs, from, deletion_protection, .. } = flat;
         let cluster = ClusterRequest { name, replicas, version, network, additional_pod_cidrs, from, deletion_protection };
         let access = ClusterAccessRequest { cluster, public_issuer: flat.public_issuer, allowed_addresses: flat.allowed_addresses };
-        Self { access, settings: flat.settings }
+        Self { access, settings: flat.settings, ttl_seconds: flat.ttl_seconds }
     }
 }
 
@@ -104,7 +110,11 @@ impl TryFrom<FlatClusterRequest> for ClusterAccessRequest {
     type Error = &'static str;
 
     fn try_from(flat: FlatClusterRequest) -> Result<Self, Self::Error> {
-        if flat.settings.is_some() { Err("unknown field `settings`") } else { Ok(NewClusterRequest::from(flat).access) }
+        match flat {
+            FlatClusterRequest { settings: Some(_), .. } => Err("unknown field `settings`"),
+            FlatClusterRequest { ttl_seconds: Some(_), .. } => Err("unknown field `ttlSeconds`"),
+            flat => Ok(NewClusterRequest::from(flat).access),
+        }
     }
 }
 

@@ -66,6 +66,9 @@ pub struct Consent {
     pub removals: Vec<Holder>,
     /// The machines to erase at once.
     pub discards: Vec<Holder>,
+    /// Whether the deletion is an expiry, which also gives up the volumes that `removals` lacks.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub expiry: bool,
 }
 
 /// A user's request that may cost data.
@@ -76,6 +79,8 @@ pub enum Request<'a> {
     Size(i64),
     /// Of the group, its cluster or its account.
     Deletion,
+    /// The end of the cluster's time to live.
+    Expiry,
     /// Of the machine with this ID.
     Discard(&'a str),
 }
@@ -95,10 +100,14 @@ pub fn record(group: &mut NodeGroup, request: Request<'_>) {
             let mut ranked: Vec<_> = staying.filter_map(|machine| Some((find(&holders, &machine.node)?, machine))).collect();
             ranked.sort_by_key(|(holder, it)| (holder.has_claims, it.state != "Draining", it.updated, it.state == "Ready", -it.ordinal));
             ranked.truncate(ranked.len().saturating_sub(usize::try_from(size).unwrap_or(usize::MAX)));
-            consent = Consent { deletion: false, size, removals: ranked.into_iter().map(|(holder, _)| holder.clone()).collect(), ..consent };
+            let removals = ranked.into_iter().map(|(holder, _)| holder.clone()).collect();
+            consent = Consent { deletion: false, expiry: false, size, removals, ..consent };
         }
         // A group that has been suspended since release 0.4.0 has the condition and no inventory.
-        Request::Deletion => consent = Consent { deletion: conditions::is_true(&status.conditions, HOLDS_VOLUMES), removals: holders, ..consent },
+        Request::Deletion => {
+            consent = Consent { deletion: conditions::is_true(&status.conditions, HOLDS_VOLUMES), expiry: false, removals: holders, ..consent }
+        }
+        Request::Expiry => consent = Consent { deletion: true, expiry: true, removals: holders, ..consent },
         Request::Discard(id) => {
             if let Some(holder) = status.instances.iter().find(|machine| machine.id == id).and_then(|machine| find(&holders, &machine.node)) {
                 consent.discards.retain(|earlier| earlier.node != holder.node);

@@ -9,6 +9,8 @@
 mod account;
 mod agent;
 #[doc(hidden)]
+pub mod agent_offer;
+#[doc(hidden)]
 pub mod agent_protocol;
 mod audit;
 mod backup;
@@ -16,6 +18,7 @@ mod cluster;
 pub mod consent;
 mod credential;
 mod destination;
+mod expiry;
 mod foreign;
 pub mod group_volumes;
 mod identity_provider;
@@ -23,6 +26,9 @@ mod import;
 mod issued;
 mod join_script;
 mod list;
+mod maintenance;
+#[doc(hidden)]
+pub mod maintenance_plan;
 mod member;
 mod monthly_usage;
 mod node_group;
@@ -32,6 +38,8 @@ pub mod offer;
 pub mod parse;
 mod problem;
 mod query;
+#[doc(hidden)]
+pub mod releases;
 pub mod scaling;
 mod setting_values;
 mod upgrade;
@@ -66,6 +74,7 @@ pub use destination::{
     Destination, DestinationRequest, DestinationState, DestinationStatus, DestinationTest, OtlpRequest, OtlpTarget, S3Request, S3Target,
     WebhookRequest, WebhookTarget,
 };
+pub use expiry::{AccountSettings, AccountSettingsPatch, ExtendRequest, LimitedKey, LimitedKeyRequest, ShownCluster};
 pub use identity_provider::{
     IdentityProvider, IdentityProviderRequest, Preset, ProviderLogin, ProviderLoginRequest, ProviderTest, ProviderTestRequest, ProviderWarnings,
 };
@@ -73,6 +82,7 @@ pub use import::{Import, ImportAttempt, ImportBatch, ImportKeys, ImportRecord, I
 pub use issued::{CreatorQuery, IssuedCredential, IssuedCredentials};
 pub use join_script::JoinScript;
 pub use list::{ApiKeyList, ClusterList, CredentialList, Items, NodeGroupList};
+pub use maintenance::{Maintenance, MaintenanceRun, MaintenanceTask, TaskName, TaskState};
 pub use member::{Grant, Identity, Member, MemberRequest, Settings, SettingsPatch};
 pub use monthly_usage::{MeteredCluster, MonthQuery, MonthlyUsage, UsageHours};
 pub use node_group::{
@@ -153,7 +163,7 @@ mod tests {
     fn wrapped_requests_list_their_fields_for_an_unknown_one() {
         let cluster = from_value::<NewClusterRequest>(json!({"name": "a", "x": 5})).unwrap_err().to_string();
         let plain = from_value::<ClusterRequest>(json!({"name": "a", "x": 5})).unwrap_err().to_string();
-        assert_eq!(cluster, format!("{plain}, `publicIssuer`, `allowedAddresses`, `settings`"));
+        assert_eq!(cluster, format!("{plain}, `publicIssuer`, `allowedAddresses`, `settings`, `ttlSeconds`"));
         let key = from_value::<RoleKeyRequest>(json!({"x": 5})).unwrap_err().to_string();
         assert_eq!(key, "unknown field `x`, expected one of `description`, `scope`, `role`, `clusters`, `ttlSeconds`");
     }

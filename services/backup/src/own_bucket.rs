@@ -10,7 +10,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
 use wheelhouse_apiserver::stored;
-use wheelhouse_archive::{Archive, Archiver, Escrow, TenantBucket};
+use wheelhouse_archive::{Archive, ArchiveError, Archiver, Bucket, Escrow, TenantBucket};
+use wheelhouse_base::ClusterId;
 use wheelhouse_kinds::fleet::cluster::backup::OriginKind;
 use wheelhouse_kinds::fleet::control_plane_replica::ReplicaSpec;
 use wheelhouse_mvcc::KeyValue;
@@ -24,6 +25,9 @@ const PAUSED: &str = "not written while the recovered cluster is held";
 
 /// Between two clients, however fast the Secret changes. Building one reads the system's certificates.
 const REOPEN_PAUSE: Duration = Duration::from_secs(1);
+
+/// Between attempts to read who owns a bucket that does not answer.
+const FOLLOW_RETRY: Duration = Duration::from_secs(30);
 
 /// What the tenant's recovery key opens.
 #[derive(Serialize, Deserialize)]
@@ -41,11 +45,17 @@ pub async fn run(backups: &Backups, backup: &ReplicaBackup) {
         let (secret, revision) = (state.get(SECRET_KEY.as_bytes()).cloned(), state.revision());
         drop(state);
         let paused = is_paused(&orders.borrow_and_update());
-        let copy = secret.map(|secret| if paused { Err(PAUSED.to_owned()) } else { open(backups, backup, &secret).map(Arc::new) });
-        backup.copy.lock().clone_from(&copy);
+        let opened = secret.map(|secret| if paused { Err(PAUSED.to_owned()) } else { open(backups, backup, &secret) });
+        *backup.copy.lock() = opened.clone().map(|opened| opened.map(|(archiver, _)| archiver));
+        let is_recovered = orders.borrow().origin.as_ref().is_some_and(|origin| origin.kind == OriginKind::Recovery);
         let archiving = async {
-            if let Some(Ok(archiver)) = &copy {
-                Box::pin(archiver.run()).await;
+            if let Some(Ok((archiver, bucket))) = &opened {
+                let following = async {
+                    while is_recovered && follow_new_ca(bucket, &backups.service, &replica.id.cluster).await.is_err() {
+                        tokio::time::sleep(FOLLOW_RETRY).await;
+                    }
+                };
+                Box::pin(async { tokio::join!(archiver.run(), following) }).await;
             }
             std::future::pending().await
         };
@@ -57,12 +67,20 @@ pub async fn run(backups: &Backups, backup: &ReplicaBackup) {
     }
 }
 
+/// After `--new-ca`, the bucket still names the old CA as its owner. One with this cluster's archive cannot be another service's.
+async fn follow_new_ca(bucket: &Bucket, service: &str, cluster: &ClusterId) -> Result<(), ArchiveError> {
+    if bucket.owner().await?.is_some_and(|owner| owner != service) && bucket.clusters().await?.contains(cluster) {
+        bucket.transfer_to(service).await?;
+    }
+    Ok(())
+}
+
 /// A rehearsal holds the clusters that it recovers. They have the ids of the real ones, whose copies they would take over.
 fn is_paused(orders: &ReplicaSpec) -> bool {
     orders.held && orders.origin.as_ref().is_some_and(|origin| origin.kind == OriginKind::Recovery)
 }
 
-fn open(backups: &Backups, backup: &ReplicaBackup, secret: &KeyValue) -> Result<Archiver, String> {
+fn open(backups: &Backups, backup: &ReplicaBackup, secret: &KeyValue) -> Result<(Arc<Archiver>, Bucket), String> {
     let secret = stored::decode(&secret.value, "v1", "Secret", 0).map_err(|error| error.to_string())?;
     let [url, region, endpoint, access_key_id, secret_access_key, recipient] =
         ["url", "region", "endpoint", "accessKeyID", "secretAccessKey", "recoveryPublicKey"].map(|field| {
@@ -79,7 +97,7 @@ fn open(backups: &Backups, backup: &ReplicaBackup, secret: &KeyValue) -> Result<
     let derive = |key: [u8; 32]| *SealingKey::from_bytes(&key).expect("the key has 32 bytes").derive("the tenant's copy").as_bytes();
     let copy_keys = CopyKeys { archive_keys: replica.bundle.archive_keys().into_iter().map(derive).collect() };
     let uplink = backups.tenant_uplink.for_tenant(&replica.orders().borrow().cluster_ref.namespace);
-    let archive = Archive::new(bucket.sharing(uplink), replica.id.cluster.clone(), &copy_keys.archive_keys);
+    let archive = Archive::new(bucket.clone().sharing(uplink), replica.id.cluster.clone(), &copy_keys.archive_keys);
     let escrow = Escrow { service: backups.service.clone(), recipient, secrets: Box::new(move || keys::encode(&copy_keys).to_vec().into()) };
-    Ok(backups.archiver(backup, archive.charged_to(replica.server.cpu().clone(), replica.server.metrics()), escrow))
+    Ok((Arc::new(backups.archiver(backup, archive.charged_to(replica.server.cpu().clone(), replica.server.metrics()), escrow)), bucket))
 }

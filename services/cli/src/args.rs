@@ -7,6 +7,7 @@ use std::time::Duration;
 use clap::{Parser, Subcommand, ValueEnum};
 use wheelhouse_tenant_client::types::Role;
 
+use crate::commands::expiry::Ttl;
 use crate::commands::{account, backup, cluster_access, key, login, member, profile, provider, tenant, token, up, upgrade};
 
 const GLOBAL: &str = "Global options";
@@ -241,6 +242,9 @@ pub enum Cluster {
         /// Refuse to delete the cluster until `cluster unprotect`.
         #[arg(long)]
         deletion_protection: bool,
+        /// Delete the cluster with all its volumes after this time, from 1m to 30d. Defaults to the account's default; `none` turns that off.
+        #[arg(long, value_name = "DURATION", value_parser = Ttl::parse)]
+        ttl: Option<Ttl>,
         /// Give the cluster a setting, as `cluster settings` does later. Repeat the flag for several.
         #[arg(long, value_name = "NAME=VALUE", value_parser = crate::commands::cluster_settings::change)]
         set: Vec<(String, serde_json::Value)>,
@@ -276,6 +280,10 @@ pub enum Cluster {
         #[command(flatten)]
         wait: Wait,
     },
+    /// Give a cluster a new time to live, counted from now, or remove it.
+    Extend(crate::commands::expiry::Options),
+    /// Show what a cluster's next maintenance window will do, and what the last one did.
+    Maintenance(ClusterName),
     /// Change the number of control-plane replicas.
     Scale {
         /// Name of the cluster.
@@ -619,6 +627,9 @@ pub enum ApiKey {
         /// How long it is valid, e.g. 8h or 30d. Defaults to the account's maximum, if it has one.
         #[arg(long, value_name = "DURATION", value_parser = duration)]
         ttl: Option<Duration>,
+        /// Give every cluster that the key creates or extends a time to live of at most this long.
+        #[arg(long, value_name = "DURATION", value_parser = crate::commands::expiry::duration)]
+        max_cluster_ttl: Option<Duration>,
     },
     /// List API keys and logins.
     #[command(visible_alias = "ls")]
@@ -661,6 +672,12 @@ pub enum Host {
         /// List the moves without making them.
         #[arg(long)]
         dry_run: bool,
+    },
+    /// Show the node agent that maintenance windows install, and whether a failure holds it back.
+    Agents {
+        /// Let windows install it from now on, although it is new or has failed in a cluster.
+        #[arg(long)]
+        approve: bool,
     },
     /// Print the token flags for `wheelhouse-host join`, which adds a host.
     Token {

@@ -2,6 +2,7 @@
 
 use wheelhouse_base::ClusterId;
 use wheelhouse_base::phrases::{OVERLAP, missing_name};
+use wheelhouse_kinds::fleet::cluster::unattended::PROTECTED_AND_EXPIRING;
 use wheelhouse_meta::field::FieldErrorKind;
 use wheelhouse_meta::validation::without_regex;
 use wheelhouse_tenant_client::{FieldProblem, Problem};
@@ -66,6 +67,9 @@ fn field_error(error: &FieldProblem) -> String {
         _ if error.field == "instanceTypes" && FieldErrorKind::Required.strip(&error.message).is_some() => {
             " (for the provider ec2; --provider selects another)"
         }
+        // This limit has its unit.
+        _ if error.message.ends_with("the maximum of this key") => "",
+        _ if error.message.ends_with(PROTECTED_AND_EXPIRING) => " (`--ttl none` or `cluster extend NAME --ttl none` removes a time to live)",
         _ if root.ends_with("Seconds") => " (in seconds)",
         _ => "",
     };

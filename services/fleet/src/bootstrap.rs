@@ -6,6 +6,7 @@ use wheelhouse_base::ClusterId;
 use wheelhouse_kinds::fleet::account_settings::PLURAL as SETTINGS;
 use wheelhouse_kinds::fleet::cluster::{ClusterSpec, DEFAULT_REPLICAS, FINALIZER, Member};
 use wheelhouse_kinds::fleet::{Cluster, GROUP, Object, SYSTEM_NAMESPACE, audit_policy, destinations, meter, notification};
+use wheelhouse_tenant_types::agent_offer;
 
 use crate::names::{
     CLUSTER_ADMINS_GROUP, HOSTS_GROUP, NODE_BOOTSTRAPPERS_GROUP, NODE_GROUP_ACCESS_NAMESPACE, NODE_GROUPS_USER, OPERATORS_GROUP, SERVICE_SETTINGS,
@@ -185,6 +186,7 @@ pub fn system_cluster() -> Vec<Wanted> {
                 {"apiGroups": [GROUP], "resources": ["hosts"], "verbs": ["get", "list"]},
                 {"apiGroups": [""], "resources": ["namespaces"], "verbs": ["get", "list", "watch", "create"]},
                 {"apiGroups": [""], "resources": ["secrets"], "verbs": ["get"]},
+                {"apiGroups": [""], "resources": ["configmaps"], "resourceNames": [agent_offer::NAME], "verbs": ["get"]},
                 {"apiGroups": ["coordination.k8s.io"], "resources": ["leases"], "verbs": ["get", "list"]},
                 {"apiGroups": [""], "resources": ["users", "groups"], "verbs": ["impersonate"]},
                 {"apiGroups": ["rbac.authorization.k8s.io"], "resources": ["rolebindings"], "verbs": ["get", "create"]},

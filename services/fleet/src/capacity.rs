@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use wheelhouse_kinds::fleet::{Annotation, Host, annotations};
+use wheelhouse_tenant_types::AgentBuild;
 
 use crate::facts::{facts, replica_capacity};
 
@@ -27,13 +28,18 @@ pub struct Machine {
     pub memory_bytes: u64,
     pub memory_limit_bytes: u64,
     /// What the present replicas need in addition, once all are loaded and have grown to
-    /// [`SMALL_CLUSTER_BYTES`].
+    /// [`SMALL_CLUSTER_BYTES`] or to their reservation.
     pub memory_expected_bytes: u64,
+    /// The sum of the replicas' reservations.
+    pub memory_reserved_bytes: u64,
     pub disk_bytes: u64,
     pub disk_free_bytes: u64,
     /// The process's average since its previous heartbeat.
     pub cpu_millicores: u64,
     pub cpus: u64,
+    /// The builds of `wheelhouse-node` that it offers. `None` until it has read them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub agents: Option<Vec<AgentBuild>>,
 }
 
 impl Machine {

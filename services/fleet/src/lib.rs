@@ -37,6 +37,7 @@ pub mod tenant;
 #[cfg(test)]
 mod testing;
 mod tombstones;
+pub mod unattended;
 
 use std::sync::Arc;
 

@@ -20,6 +20,11 @@ const ON_TIME_SECONDS: i64 = 60;
 /// As long as node groups wait before they terminate a retained machine.
 const DELAY: Duration = Duration::from_secs(3600);
 
+/// When to delete what expired at `expires`, for a leader that first sees this at `now`.
+pub(crate) fn earliest_deletion(expires: Timestamp, now: Timestamp) -> Timestamp {
+    if now.as_secs() - expires.as_secs() < ON_TIME_SECONDS { now } else { now.plus(DELAY) }
+}
+
 /// Wraps a reconciler that uses the time only to delete what has expired.
 pub(crate) struct DelayOverdue<R>(pub R);
 

@@ -1,6 +1,6 @@
 //! Hands out the node agent through each cluster's API.
 //!
-//! A file is hashed at the first request for it, and again when it has changed. It stays open, so
+//! A file is hashed for the first heartbeat, and again when it has changed. It stays open, so
 //! a download ends with the build that it began with.
 
 use std::collections::BTreeMap;
@@ -56,6 +56,11 @@ impl Agents {
 
     pub(crate) fn for_replica(self: &Arc<Self>) -> Arc<dyn Downloads> {
         Arc::new(ReplicaDownloads { agents: Arc::clone(self), slots: Arc::new(Semaphore::new(MAX_DOWNLOADS)) })
+    }
+
+    /// Waits while a new file is hashed.
+    pub(crate) async fn builds(self: &Arc<Self>) -> Vec<AgentBuild> {
+        Arc::clone(self).programs().await.values().map(|program| program.build.clone()).collect()
     }
 
     async fn programs(self: Arc<Self>) -> Programs {

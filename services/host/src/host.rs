@@ -35,6 +35,7 @@ use wheelhouse_fleet::effects::unwrap_bundle;
 use wheelhouse_fleet::host::Patience;
 use wheelhouse_fleet::key_pool::KeyPool;
 use wheelhouse_fleet::names::bundle_name;
+use wheelhouse_kinds::fleet::cluster::settings::table::RESERVED_MEMORY;
 use wheelhouse_kinds::fleet::control_plane_replica::{FINALIZER, ReplicaSpec};
 use wheelhouse_kinds::fleet::{GROUP, SYSTEM_NAMESPACE, VERSION, system_registry};
 use wheelhouse_kinds::registry::{Profile, Registry};
@@ -569,6 +570,7 @@ impl Host {
                 file.settings.clone_from(settings);
                 self.directory.write_replica(name, &file)?;
                 if let Some(replica) = self.running().get(name) {
+                    replica.store.set_reserved_memory(file.settings.read(&RESERVED_MEMORY).0);
                     replica.settings.send_replace(file.settings);
                 }
                 Ok(())
@@ -630,8 +632,9 @@ impl Host {
     }
 
     async fn start(self: &Arc<Self>, name: &str, file: &ReplicaFile) -> Result<(), ActionError> {
-        self.memory.readmit(name);
-        let full_cause = || self.memory.full_cause().filter(|_| !file.spec.cluster_id.is_system());
+        let reserved = file.settings.read(&RESERVED_MEMORY).0;
+        self.memory.readmit(name, reserved);
+        let full_cause = || self.memory.full_cause().filter(|_| !file.spec.cluster_id.is_system() && reserved == 0);
         if let Some(cause) = self.memory.stop_cause(name).or_else(full_cause) {
             let entry = self.schedule_restart(name, cause);
             self.replicas.lock().insert(name.to_owned(), entry);

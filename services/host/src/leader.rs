@@ -21,7 +21,7 @@ use wheelhouse_fleet::bootstrap::{self as fleet, Wanted};
 use wheelhouse_fleet::census::Census;
 use wheelhouse_fleet::effects::FleetEffects;
 use wheelhouse_fleet::names::{BUNDLE_KEY, BUNDLE_TYPE, CLUSTER_LABEL, bundle_name};
-use wheelhouse_fleet::notifications;
+use wheelhouse_fleet::{notifications, unattended};
 use wheelhouse_kinds::autoscaling::horizontalpodautoscaler::reconcile::AutoscalerWithPeriod;
 use wheelhouse_kinds::core::node::reconcile::NodeIpamController;
 use wheelhouse_kinds::fleet::cluster::Member;
@@ -187,6 +187,8 @@ impl LeaderContext {
         controllers.consumers.extend(scheduler.iter().map(|s| Arc::clone(s) as Arc<dyn Consumer>));
         let notifications = self.is_system().then(|| notifications::Driver::new(Arc::new(SystemClock)));
         controllers.consumers.extend(notifications.iter().map(|driver| Arc::clone(driver) as Arc<dyn Consumer>));
+        let unattended = self.is_system().then(|| self.unattended());
+        controllers.consumers.extend(unattended.iter().map(|driver| Arc::clone(driver) as Arc<dyn Consumer>));
         if self.is_system() {
             let census = Census::new(Arc::new(SystemClock));
             *self.host.census.lock() = Arc::downgrade(&census);
@@ -195,6 +197,7 @@ impl LeaderContext {
         let (views, backlog, running) = controllers.prepare_with_backlog(Some(self.replica.server.cpu().clone()), stopped_at, standby);
         backlog.count_into(&measured.controllers);
         let notifying = notifications.map(|driver| Box::pin(self.notify(driver, views.clone())));
+        let acting = unattended.as_ref().map(|driver| driver.run(&*self.host, views.clone()));
         let scheduling = async {
             match scheduler {
                 Some(scheduler) => scheduler.run_with(views, Some(self.replica.server.cpu().clone())).await,
@@ -206,6 +209,7 @@ impl LeaderContext {
             () = running => None,
             () = scheduling => None,
             Some(()) = futures::future::OptionFuture::from(notifying) => None,
+            Some(()) = futures::future::OptionFuture::from(acting) => None,
             () = self.rotate_keys(), if self.is_system() => None,
             () = self.purge_deleted_clusters(), if self.is_system() => None,
             revision = self.replica.until_controllers_may_stop(&backlog) => Some(revision),
@@ -215,6 +219,11 @@ impl LeaderContext {
     async fn notify(&self, driver: Arc<notifications::Driver>, views: tokio::sync::watch::Receiver<Arc<View>>) {
         let system = self.client().identity(Identity::loopback()).user_agent("wheelhouse-notifications");
         driver.run(&system, &*self.host, views).await;
+    }
+
+    fn unattended(&self) -> Arc<unattended::Driver> {
+        let system = self.client().identity(Identity::loopback()).user_agent("wheelhouse-maintenance");
+        unattended::Driver::new(system, self.host.keys.operator.clone(), self.host.fleet_settings(), Arc::new(SystemClock))
     }
 
     async fn purge_deleted_clusters(&self) {

@@ -55,6 +55,9 @@ pub struct Registration {
     pub heartbeat: Duration,
 }
 
+/// Enough to find that no file has changed.
+const AGENTS_TIMEOUT: Duration = Duration::from_millis(50);
+
 impl Registration {
     /// Writes the object if it is missing or out of date, then a heartbeat at every interval and with every change that others act on.
     pub async fn run(mut self, mut stop: Stop) {
@@ -64,7 +67,9 @@ impl Registration {
         stop.or(tokio::time::timeout(CALL_BACK, called)).await;
         loop {
             let vitals = *self.vitals.borrow_and_update();
-            let machine = gauge.read(&self.owner, &self.incarnation);
+            // Hashing a new agent must not hold up a heartbeat. Until it ends, the heartbeat lacks the list, and no window installs one.
+            let agents = tokio::time::timeout(AGENTS_TIMEOUT, self.owner.agents.builds()).await.ok();
+            let machine = Machine { agents, ..gauge.read(&self.owner, &self.incarnation) };
             let pause = match stop.or(self.beat(vitals, &machine)).await {
                 None => return,
                 Some(Ok(())) => {

@@ -31,6 +31,7 @@ use wheelhouse_backup::{ReplicaBackup, upload_last_changes};
 use wheelhouse_base::{Clock, ReplicaId, SystemClock, Term};
 use wheelhouse_kinds::fleet::ControlPlaneReplica;
 use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
+use wheelhouse_kinds::fleet::cluster::settings::table::RESERVED_MEMORY;
 use wheelhouse_kinds::fleet::control_plane_replica::{ReplicaSpec, Role};
 use wheelhouse_pki::{AltName, ClusterBundle, Subject, certificates_from_pem};
 use wheelhouse_replication::{DataKey, GroupId, ReplicaState, ReplicatedStore, Role as MemberRole, Start, StartError};
@@ -223,6 +224,7 @@ impl Replica {
         server.set_public_issuer(PublicIssuer::new(id.cluster.clone(), spec.public_issuer_url()));
         let addresses = AddressGate::new(&spec, host.routes.clone(), host.egress.clone());
         let orders = watch::Sender::new(spec);
+        store.set_reserved_memory(settings.read(&RESERVED_MEMORY).0);
         let settings = watch::Sender::new(settings);
         server.follow_settings(settings.subscribe());
         let bundle = Arc::new(bundle);

@@ -7,6 +7,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use wheelhouse_client::{Api, ClientError};
 use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, NAME, PLURAL};
+use wheelhouse_kinds::fleet::annotations::DEFAULT_CLUSTER_TTL;
 use wheelhouse_kinds::fleet::{AccountSettings, Role};
 
 use crate::accounts::last_owner;
@@ -36,13 +37,22 @@ pub(crate) async fn write<T>(
     caller: &Caller,
     mut change: impl FnMut(&mut AccountSettingsSpec) -> Result<T, Problem>,
 ) -> Result<T, Problem> {
+    write_object(app, caller, |settings| change(&mut settings.spec)).await
+}
+
+/// [`write()`] for a change that may include annotations.
+pub(crate) async fn write_object<T>(
+    app: &App,
+    caller: &Caller,
+    mut change: impl FnMut(&mut AccountSettings) -> Result<T, Problem>,
+) -> Result<T, Problem> {
     let _turn = app.settings_writers.limited_to(caller.id(), 1).acquire_owned().await;
     let api = caller.objects(PLURAL);
     for _ in 0..ATTEMPTS {
         let before = settings_of(app, caller.id()).await?;
         let mut after = before.clone();
-        let result = change(&mut after.spec)?;
-        if after.spec == before.spec {
+        let result = change(&mut after)?;
+        if after == before {
             return Ok(result);
         }
         last_owner::check(caller, &before.spec, &after.spec, app.clock.now()).await?;
@@ -52,6 +62,8 @@ pub(crate) async fn write<T>(
             Err(error) if error.code() == 409 => tokio::time::sleep(Duration::from_millis((random_bytes(1)[0] / 4).into())).await,
             Err(error) => return Err(Problem::from_client(WHAT, NAME, &error)),
             Ok(_) => {
+                let [old, new] = [&before, &after].map(|settings| DEFAULT_CLUSTER_TTL.get(&settings.metadata));
+                record::difference("defaultClusterTTLSeconds", &old, &new);
                 let (before, after) = (recorded(&before.spec), recorded(&after.spec));
                 if before != after {
                     record::difference("", &before, &after);

@@ -1,16 +1,19 @@
-//! Members, and the account's limit on the life of credentials.
+//! Members, and the account's settings: its limit on the life of credentials, and its clusters' default time to live.
 
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
+use wheelhouse_kinds::fleet;
 use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, MAX_MEMBERS, Member as Stored};
-use wheelhouse_tenant_types::{Member, MemberRequest, Settings, SettingsPatch};
+use wheelhouse_kinds::fleet::annotations::DEFAULT_CLUSTER_TTL;
+use wheelhouse_tenant_types::{AccountSettings, AccountSettingsPatch, Member, MemberRequest};
 
 use crate::accounts::account_settings;
 use crate::auth::{Caller, settings_of};
 use crate::pages::{Items, Page, Sent};
 use crate::problem::Problem;
 use crate::state::App;
+use crate::time_to_live;
 
 /// Adds a member. Adding the same one again changes nothing.
 pub async fn add(app: &App, caller: &Caller, request: MemberRequest) -> Result<Member, Problem> {
@@ -42,13 +45,22 @@ pub async fn remove(app: &App, caller: &Caller, id: &str) -> Result<(), Problem>
     account_settings::update(app, caller, removal).await
 }
 
-/// Sets `maxCredentialDays`, or removes it for 0. Existing keys and certificates keep their expiry.
-pub async fn limit_credentials(app: &App, caller: &Caller, days: u32) -> Result<Settings, Problem> {
-    let limit = |settings: &mut AccountSettingsSpec| {
-        settings.max_credential_days = Some(days).filter(|days| *days > 0);
-        Ok(Settings { max_credential_days: settings.max_credential_days })
+/// Makes all of the changes, or none. 0 removes a limit or a default.
+pub async fn change_settings(app: &App, caller: &Caller, patch: &AccountSettingsPatch) -> Result<(), Problem> {
+    let ttl = patch.default_cluster_ttl_seconds.map(|seconds| Some(seconds).filter(|seconds| *seconds > 0));
+    if let Some(seconds) = ttl.flatten() {
+        time_to_live::allowed(caller, "defaultClusterTTLSeconds", seconds)?;
+        time_to_live::require_hosts_expire(app).await?;
+    }
+    crate::hosts::require_new_hosts(app).await?;
+    let change = |settings: &mut fleet::AccountSettings| {
+        if let Some(days) = patch.patch.max_credential_days {
+            settings.spec.max_credential_days = Some(days).filter(|days| *days > 0);
+        }
+        ttl.into_iter().for_each(|seconds| DEFAULT_CLUSTER_TTL.set(&mut settings.metadata, seconds.as_ref()));
+        Ok(())
     };
-    account_settings::update(app, caller, limit).await
+    account_settings::write_object(app, caller, change).await
 }
 
 /// `POST /v1/members`
@@ -69,14 +81,21 @@ pub async fn delete(State(app): State<App>, caller: Caller, Path(id): Path<Strin
 }
 
 /// `GET /v1/settings`
-pub async fn settings(State(app): State<App>, caller: Caller) -> Result<Json<Settings>, Problem> {
-    Ok(Json(Settings { max_credential_days: settings_of(&app, caller.id()).await?.spec.max_credential_days }))
+pub async fn settings(State(app): State<App>, caller: Caller) -> Result<Json<AccountSettings>, Problem> {
+    let (stored, mut shown) = (settings_of(&app, caller.id()).await?, AccountSettings::default());
+    shown.settings.max_credential_days = stored.spec.max_credential_days;
+    shown.default_cluster_ttl_seconds = DEFAULT_CLUSTER_TTL.get(&stored.metadata);
+    Ok(Json(shown))
 }
 
 /// `PATCH /v1/settings`
-pub async fn patch_settings(State(app): State<App>, caller: Caller, sent: Sent<SettingsPatch>) -> Result<Json<Settings>, Problem> {
-    let days = sent.read()?.max_credential_days.ok_or_else(|| Problem::bad_request("the patch is empty; set `maxCredentialDays`"))?;
-    limit_credentials(&app, &caller, days).await.map(Json)
+pub async fn patch_settings(State(app): State<App>, caller: Caller, sent: Sent<AccountSettingsPatch>) -> Result<Json<AccountSettings>, Problem> {
+    let patch = sent.read()?;
+    if patch == AccountSettingsPatch::default() {
+        return Err(Problem::bad_request("the patch is empty; set `maxCredentialDays` or `defaultClusterTTLSeconds`"));
+    }
+    change_settings(&app, &caller, &patch).await?;
+    settings(State(app), caller).await
 }
 
 #[cfg(test)]

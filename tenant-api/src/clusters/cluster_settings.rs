@@ -1,16 +1,16 @@
-//! Reads and changes a cluster's settings by name. Nothing here knows a particular setting.
+//! Reads and changes a cluster's settings by name. Only an expiry has rules of its own, which depend on the time and the key.
 
 use axum::Json;
 use axum::extract::{Path, State};
 use serde_json::{Value, json};
-use wheelhouse_kinds::fleet::cluster::settings::{self, ClusterSettings, Setting};
-use wheelhouse_kinds::fleet::host::capabilities;
+use wheelhouse_kinds::fleet::cluster::settings::table::EXPIRES_AT;
+use wheelhouse_kinds::fleet::cluster::settings::{self, Setting};
 use wheelhouse_kinds::fleet::{Cluster, Role};
 use wheelhouse_tenant_types::SettingValues;
 
 use crate::auth::Caller;
-use crate::clusters::{OnCluster, find, patch_spec};
-use crate::hosts::require_hosts;
+use crate::clusters::{OnCluster, expiry, find, patch_spec};
+use crate::hosts::require_settings;
 use crate::pages::Sent;
 use crate::problem::Problem;
 use crate::state::App;
@@ -46,7 +46,8 @@ pub async fn checked(app: &App, caller: &Caller, cluster: &str, changes: &Settin
         caller.require(setting.role.unwrap_or(Role::Owner), cluster)?;
         fields[name] = if value.is_null() { setting.default_value() } else { setting.accept(value).map_err(|rule| Problem::invalid(name, rule))? };
     }
-    require_support(app, &fields).await.map(|()| fields)
+    fields.get(EXPIRES_AT.setting.name).map_or(Ok(()), |value| expiry::check(app, caller, value))?;
+    require_settings(app, &fields).await.map(|()| fields)
 }
 
 /// Notes the settings of a new cluster in the audit log, as if they had been set afterwards.
@@ -54,15 +55,6 @@ pub fn record_new(cluster: &Cluster) {
     for (name, value) in json!(cluster.settings()).as_object().into_iter().flatten() {
         crate::record::difference(name, &Value::Null, &settings::shown(name, value));
     }
-}
-
-/// Fails with 409 if a host would ignore a setting outside the spec. A reset always passes.
-pub async fn require_support(app: &App, fields: &Value) -> Result<(), Problem> {
-    let annotated = ClusterSettings::annotated_in(&settings::merge_patch(fields));
-    if annotated.is_empty() {
-        return Ok(());
-    }
-    require_hosts(app, move |hosts| capabilities::all_know_settings(hosts, &annotated)).await
 }
 
 fn public(cluster: &Cluster) -> SettingValues {

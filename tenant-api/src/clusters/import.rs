@@ -62,6 +62,10 @@ pub async fn create(State(app): State<App>, caller: Caller, sent: Sent<ImportReq
     if let Some(keys) = request.keys {
         annotations::IMPORTED_KEYS.set(&mut object, seal(&app, &caller, &request.name, keys).await?.as_str());
     }
+    let mut fields = json!({});
+    clusters::expiry::add_maximum(&app, &caller, &mut fields).await?;
+    wheelhouse_meta::patch::merge_value(&mut object, fleet::cluster::settings::merge_patch(&fields));
+    clusters::sign(&caller, &fields, &mut object);
     crate::record::about_cluster(&request.name);
     // The cluster of an earlier attempt counts against the quota, so a creation can fail with either error.
     let cluster: Cluster = match caller.clusters().create(&object).await {

@@ -14,11 +14,11 @@ use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
 use wheelhouse_client::PatchKind;
 use wheelhouse_kinds::fleet::Cluster;
-use wheelhouse_kinds::fleet::annotations::UPGRADES;
+use wheelhouse_kinds::fleet::annotations::{DECLARED_VERSION, UPGRADES};
 use wheelhouse_kinds::fleet::cluster::upgrade::{self, Direction, Refusal, Report, Severity, Upgrade, UpgradePhase};
 use wheelhouse_meta::field::FieldErrorKind;
 use wheelhouse_schema::Minor;
-use wheelhouse_tenant_types::{self as types, UpgradeRequest, UpgradeResult};
+use wheelhouse_tenant_types::{self as types, UpgradeRequest, UpgradeResult, maintenance_plan};
 
 use crate::auth::Caller;
 use crate::clusters::backups::relay;
@@ -147,7 +147,7 @@ impl Checked {
             }
             // A merge patch keeps the fields that it omits, so `force` is spelled out.
             let spec = json!({"upgrade": {"id": order.id, "from": order.from, "to": order.to, "force": order.force}});
-            let patch = order_patch(&cluster, &spec, &UPGRADES, entry);
+            let patch = DECLARED_VERSION.set_in(order_patch(&cluster, &spec, &UPGRADES, entry), None);
             match caller.clusters().patch(&name, "", PatchKind::Merge, "", &patch).await {
                 Err(error) if error.is_conflict() && attempt < WRITE_ATTEMPTS => attempt += 1,
                 patched => return patched.map_err(|error| Problem::from_client("cluster", &name, &error)),
@@ -178,6 +178,13 @@ impl Wish {
         }
         if self.to.is_some() && self.to == cluster.minor() && cluster.pending_upgrade().is_none() {
             return Ok(None);
+        }
+        if self.way == Way::Rollback && maintenance_plan::chosen(cluster).contains(&types::TaskName::Version) {
+            let name = cluster.name();
+            return Err(Problem::conflict(format!(
+                "cannot roll back cluster {name:?} while autoUpgrade has version, because a window would upgrade it again; \
+                 run `wheelhouse cluster settings {name} autoUpgrade=agents`, or reset that setting"
+            )));
         }
         let direction = if self.way == Way::Upgrade { Direction::Upgrade(self.to) } else { Direction::Rollback };
         let order = upgrade::decide(cluster, direction, self.force, &self.id, offered, now).map_err(|refusal| self.problem(cluster, &refusal))?;

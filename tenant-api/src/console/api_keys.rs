@@ -1,26 +1,33 @@
 //! A tenant's API keys: make, list, revoke. Revoking one signs out whoever signed in with it.
 
+use std::time::Duration;
+
 use axum::extract::{Path, Query};
 use axum::response::{Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::Role;
-use wheelhouse_tenant_types::RoleKeyRequest;
+use wheelhouse_tenant_types::{LimitedKey, LimitedKeyRequest, RoleKeyRequest};
 
 use super::cluster_list::Done;
 use super::form::Submitted;
 use super::grant;
+use super::maintenance::{ttl_field, typed_seconds};
 use super::parts::{ACTIONS, choice, confirmed, copyable, data_table, description_field, done, hidden, more, time, titled, trouble};
 use super::session::Session;
 use super::sign_in::Nothing;
-use crate::api_keys::{self, Create, MadeKey, PublicKey};
+use crate::api_keys::{self, Create, MadeKey};
 use crate::auth::Scope;
 use crate::pages::{Items, Page};
 use crate::problem::Problem;
+use crate::time_to_live;
 
 /// Lifetimes in seconds. The first leaves it to the account's limit.
 const LIVES: [(&str, &str); 5] =
     [("", "As long as the account allows"), ("86400", "1 day"), ("604800", "7 days"), ("2592000", "30 days"), ("7776000", "90 days")];
+
+const MAX_CLUSTER_TTL: &str = "maxClusterTTLSeconds";
+const MAX_CLUSTER_TTL_HINT: &str = "Every cluster that the key creates then expires. Leave it empty for no limit.";
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -30,6 +37,8 @@ pub struct NewKey {
     clusters: String,
     #[serde(rename = "ttlSeconds")]
     ttl: String,
+    #[serde(rename = "maxClusterTTLSeconds")]
+    max_cluster_ttl: String,
 }
 
 impl NewKey {
@@ -60,7 +69,7 @@ struct Outcome<'a> {
 struct View<'a> {
     /// `None` for an auditor, who gets no forms.
     token: Option<&'a str>,
-    list: &'a Items<PublicKey>,
+    list: &'a Items<LimitedKey>,
     /// The id of the key that was signed in with.
     own: &'a str,
     outcome: &'a Outcome<'a>,
@@ -81,10 +90,11 @@ fn view(view: &View<'_>) -> Markup {
                 (titled("new", "Create an API key", html! {
                     form.card method="post" action="/api-keys" {
                         (hidden(token))
-                        (trouble(view.outcome.problem, &["description", "ttlSeconds"]))
+                        (trouble(view.outcome.problem, &["description", "ttlSeconds", MAX_CLUSTER_TTL]))
                         (description_field(&view.outcome.fields.description, "e.g. CI", view.outcome.problem))
                         (grant::fields(view.outcome.fields.role(), &view.outcome.fields.clusters))
                         (choice("ttlSeconds", "Valid for", &LIVES, &view.outcome.fields.ttl, view.outcome.problem))
+                        (ttl_field(MAX_CLUSTER_TTL, "Longest life of its clusters", MAX_CLUSTER_TTL_HINT, &view.outcome.fields.max_cluster_ttl, view.outcome.problem))
                         button.primary.wide type="submit" { "Create API key" }
                         p.hint { "The key is shown only once." }
                     }
@@ -105,7 +115,7 @@ fn fresh(made: &MadeKey) -> Markup {
     }
 }
 
-fn table(keys: &[PublicKey], own: &str, token: Option<&str>) -> Markup {
+fn table(keys: &[LimitedKey], own: &str, token: Option<&str>) -> Markup {
     let rows = html! {
         @for key in keys {
             @let is_own = key.id == own;
@@ -118,6 +128,7 @@ fn table(keys: &[PublicKey], own: &str, token: Option<&str>) -> Markup {
                 td data-label="Role" {
                     @if let Some(user) = &key.user { "Login of " (user) } @else { (key.role.as_deref().unwrap_or_default()) }
                     @if key.clusters.iter().any(|pattern| pattern != "*") { p.hint { "on " (key.clusters.join(", ")) } }
+                    @if let Some(seconds) = key.max_cluster_ttl_seconds { p.hint { "Its clusters live at most " (time_to_live::text(Duration::from_secs(seconds))) } }
                 }
                 td data-label="ID" { code { (key.id) } }
                 td data-label="Created" {
@@ -138,7 +149,7 @@ fn table(keys: &[PublicKey], own: &str, token: Option<&str>) -> Markup {
 }
 
 async fn shown(session: &Session, query: &Page, outcome: Outcome<'_>) -> Result<Response, Problem> {
-    let list = api_keys::all(&session.caller, query).await?;
+    let list = api_keys::all_limited(&session.caller, query).await?;
     let account = session.account();
     let token = (session.caller.account_role() == Some(Role::Owner)).then_some(account.token.as_str());
     let body = view(&View { token, list: &list, own: &session.key_id, outcome: &outcome });
@@ -151,7 +162,10 @@ pub async fn page(session: Session, Query(query): Query<Page>, Query(after): Que
 
 pub async fn submit(form: Submitted<Session, NewKey>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, once } = form;
-    let made = async { api_keys::make(&session.app, &session.caller, &fields.request()?, &mut once.draw(&session.app)?).await };
+    let made = async {
+        let request = LimitedKeyRequest::new(fields.request()?, typed_seconds(MAX_CLUSTER_TTL, &fields.max_cluster_ttl)?);
+        api_keys::make_limited(&session.app, &session.caller, &request, &mut once.draw(&session.app)?).await
+    };
     match made.await {
         Ok(made) => shown(&session, &Page::default(), Outcome { made: Some(&made), ..Outcome::default() }).await,
         Err(problem) => shown(&session, &Page::default(), Outcome { fields, problem: Some(&problem), ..Outcome::default() }).await,
@@ -166,10 +180,11 @@ pub async fn revoke(Path(id): Path<String>, form: Submitted<Session, Nothing>) -
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::api_keys::PublicKey;
 
     #[test]
     fn the_key_that_is_in_use_is_marked_and_revoking_it_warns() {
-        let key = |id: &str| PublicKey { id: id.into(), ..PublicKey::default() };
+        let key = |id: &str| LimitedKey::new(PublicKey { id: id.into(), ..PublicKey::default() }, None);
         let text = table(&[key("mine"), key("other")], "mine", Some("t")).into_string();
         assert_eq!((text.matches("Signed in").count(), text.matches("will be signed out").count()), (1, 1), "{text}");
         assert!(text.contains(r#"action="/api-keys/other/revoke""#));

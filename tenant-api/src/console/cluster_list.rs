@@ -13,13 +13,14 @@ use futures::StreamExt;
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::Role;
+use wheelhouse_tenant_types::ShownCluster;
 
 use super::layout::{Shell, page as answer, state};
 use super::overview::{Glance, glance};
 use super::parts::{data_table, done, empty, more, time};
 use super::session::Session;
 use super::stream::Fragment;
-use crate::clusters::{self, ClusterState, PublicCluster};
+use crate::clusters::{self, ClusterState};
 use crate::pages::{Items, Page};
 use crate::problem::Problem;
 
@@ -37,7 +38,7 @@ pub struct Done {
     pub done: Option<String>,
 }
 
-fn view(clusters: &Items<PublicCluster>, glances: &Glances, may_create: bool) -> Markup {
+fn view(clusters: &Items<ShownCluster>, glances: &Glances, may_create: bool) -> Markup {
     html! {
         div.title {
             h1 { "Clusters" }
@@ -49,12 +50,12 @@ fn view(clusters: &Items<PublicCluster>, glances: &Glances, may_create: bool) ->
 }
 
 /// What is in the element `clusters`.
-pub fn fragment(clusters: &[PublicCluster], may_create: bool) -> Fragment {
+pub fn fragment(clusters: &[ShownCluster], may_create: bool) -> Fragment {
     ("clusters", table(clusters, None, may_create))
 }
 
 /// Without `glances`, the script keeps the nodes and issues that the page shows of ready clusters.
-fn table(clusters: &[PublicCluster], glances: Option<&Glances>, may_create: bool) -> Markup {
+fn table(clusters: &[ShownCluster], glances: Option<&Glances>, may_create: bool) -> Markup {
     if clusters.is_empty() && !may_create {
         return empty("No clusters", html! { p { "The clusters that you have a role on appear here." } });
     }
@@ -80,7 +81,10 @@ fn table(clusters: &[PublicCluster], glances: Option<&Glances>, may_create: bool
                 td data-label="Replicas" { (cluster.ready_replicas) " of " (cluster.replicas) }
                 td data-label="Nodes" data-keep[keep] { (nodes(glance)) }
                 td data-label="Version" { (cluster.version) }
-                td data-label="Created" { (time(cluster.created_at.as_deref().unwrap_or_default())) }
+                td data-label="Created" {
+                    (time(cluster.created_at.as_deref().unwrap_or_default()))
+                    @if let Some(at) = &cluster.expires_at { p.hint { "Expires " (time(at)) } }
+                }
             }
         }
     };
@@ -98,7 +102,7 @@ fn nodes(glance: Option<&Glance>) -> String {
 }
 
 /// A cluster that fails or does not answer in time is left out.
-async fn read(session: &Session, clusters: &[PublicCluster]) -> Glances {
+async fn read(session: &Session, clusters: &[ShownCluster]) -> Glances {
     let ready =
         clusters.iter().filter(|cluster| cluster.state == ClusterState::Ready && session.caller.may(Role::Viewer, &cluster.name)).take(MAX_READ);
     let reads: Vec<_> =
@@ -108,7 +112,7 @@ async fn read(session: &Session, clusters: &[PublicCluster]) -> Glances {
 }
 
 pub async fn page(session: Session, headers: HeaderMap, Query(query): Query<Page>, Query(after): Query<Done>) -> Result<Response, Problem> {
-    let clusters = clusters::all(&session.app, &session.caller, &query).await?;
+    let clusters = clusters::all_shown(&session.app, &session.caller, &query).await?;
     // The stream shows all clusters, which is this page where there is no other.
     let live = (clusters.next.is_none() && !query.is_further()).then(|| "/live/clusters".to_owned());
     let account = session.account();
@@ -133,6 +137,7 @@ pub async fn page(session: Session, headers: HeaderMap, Query(query): Query<Page
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::clusters::PublicCluster;
     use crate::console::inventory::Health;
 
     #[test]
@@ -145,7 +150,7 @@ mod tests {
     #[test]
     fn a_row_says_how_a_cluster_is() {
         let cluster = PublicCluster { name: "demo".into(), state: ClusterState::Ready, replicas: 5, ready_replicas: 4, ..PublicCluster::default() };
-        let text = table(&[cluster], None, true).into_string();
+        let text = table(&[cluster.into()], None, true).into_string();
         assert!(text.contains(r#"href="/clusters/demo""#) && text.contains("4 of 5") && text.contains(">Ready<"), "{text}");
     }
 
@@ -153,13 +158,13 @@ mod tests {
     fn a_row_has_the_nodes_and_issues_of_the_overview() {
         let cluster = PublicCluster { name: "demo".into(), state: ClusterState::Ready, ..PublicCluster::default() };
         let glance = Glance { ready_nodes: 1, nodes: Some(2), worst: Some(Health::Failing), ..Glance::default() };
-        let text = table(&[cluster], Some(&Glances::from([("demo".into(), glance)])), true).into_string();
+        let text = table(&[cluster.into()], Some(&Glances::from([("demo".into(), glance)])), true).into_string();
         assert!(text.contains(r#""Nodes">1 of 2<"#) && text.contains("Needs attention") && !text.contains("data-keep"), "{text}");
     }
 
     #[test]
     fn the_stream_clears_nodes_and_issues_only_of_clusters_that_are_not_ready() {
-        let keeps = |state| fragment(&[PublicCluster { state, ..PublicCluster::default() }], true).1.into_string().matches("data-keep").count();
+        let keeps = |state| fragment(&[PublicCluster { state, ..PublicCluster::default() }.into()], true).1.into_string().matches("data-keep").count();
         assert_eq!([ClusterState::Ready, ClusterState::Suspended].map(keeps), [2, 0]);
     }
 }

@@ -1,4 +1,4 @@
-//! An account's members, and the longest life of its credentials.
+//! An account's members, the longest life of its credentials, and its clusters' default time to live.
 
 use axum::extract::{Path, Query};
 use axum::response::{IntoResponse, Redirect, Response};
@@ -6,6 +6,7 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::Role;
 use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, Member};
+use wheelhouse_kinds::fleet::annotations::DEFAULT_CLUSTER_TTL;
 use wheelhouse_meta::uri::escape;
 use wheelhouse_tenant_types::{self as types, IdentityProvider, MemberRequest};
 
@@ -18,6 +19,7 @@ use super::sign_in::Nothing;
 use crate::accounts::members;
 use crate::auth::settings_of;
 use crate::problem::Problem;
+use crate::time_to_live;
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -35,6 +37,14 @@ pub struct Limit {
     days: String,
 }
 
+const DEFAULT_TTL: &str = "defaultClusterTTLSeconds";
+
+#[derive(Deserialize)]
+pub struct DefaultTtl {
+    #[serde(default, rename = "defaultClusterTTLSeconds")]
+    ttl: String,
+}
+
 impl NewMember {
     fn request(&self) -> Result<MemberRequest, Problem> {
         let name = Some(self.name.trim().to_owned());
@@ -46,6 +56,8 @@ impl NewMember {
 struct View<'a> {
     token: &'a str,
     settings: &'a AccountSettingsSpec,
+    /// In seconds.
+    default_ttl: Option<u64>,
     is_owner: bool,
     fields: &'a NewMember,
     done: Option<&'a str>,
@@ -61,12 +73,13 @@ fn view(view: &View<'_>) -> Markup {
         @if view.is_owner { p { a href="/credentials" { "List or revoke the credentials that someone created" } } }
         (done(view.done))
         (warnings(&doubts))
-        (trouble(view.problem, &["maxCredentialDays"]))
+        (trouble(view.problem, &["maxCredentialDays", DEFAULT_TTL]))
         div.columns.uneven {
             (titled("list", "Users and groups", table(view)))
             @if view.is_owner && !view.settings.providers.is_empty() { (new_member(view)) }
         }
         (limit(view))
+        (default_ttl(view))
     }
 }
 
@@ -122,11 +135,30 @@ fn limit(view: &View<'_>) -> Markup {
     card("limit", "Longest life of credentials", body)
 }
 
+fn default_ttl(view: &View<'_>) -> Markup {
+    let ttl = view.default_ttl.map(|seconds| time_to_live::text(std::time::Duration::from_secs(seconds))).unwrap_or_default();
+    let body = html! {
+        p {
+            "New clusters that ask for no time to live "
+            @if ttl.is_empty() { "stay until they are deleted." } @else { "are deleted with all their volumes after " (ttl) "." }
+        }
+        @if view.is_owner {
+            form method="post" action="/members/default-ttl" {
+                (hidden(view.token))
+                (super::maintenance::ttl_field(DEFAULT_TTL, "Time to live", "Leave it empty for none. Protected clusters get none.", &ttl, view.problem))
+                button type="submit" { "Change default" }
+            }
+        }
+    };
+    card("default-ttl", "Default time to live of clusters", body)
+}
+
 async fn shown(session: &Session, fields: &NewMember, done: Option<&str>, problem: Option<&Problem>) -> Result<Response, Problem> {
-    let settings = settings_of(&session.app, session.caller.id()).await?.spec;
+    let stored = settings_of(&session.app, session.caller.id()).await?;
+    let default_ttl = DEFAULT_CLUSTER_TTL.get(&stored.metadata);
     let account = session.account();
     let is_owner = session.caller.account_role() == Some(Role::Owner);
-    let body = view(&View { token: &account.token, settings: &settings, is_owner, fields, done, problem });
+    let body = view(&View { token: &account.token, settings: &stored.spec, default_ttl, is_owner, fields, done, problem });
     Ok(account.page("Members", "/members", problem, body))
 }
 
@@ -160,10 +192,23 @@ pub async fn remove(Path(id): Path<String>, form: Submitted<Session, Nothing>) -
 pub async fn set_limit(form: Submitted<Session, Limit>) -> Result<Response, Problem> {
     let days = form.fields.days.trim();
     let limited = match if days.is_empty() { Ok(0) } else { days.parse::<u32>() } {
-        Ok(days) => members::limit_credentials(&form.holder.app, &form.holder.caller, days).await,
+        Ok(days) => {
+            let mut patch = types::AccountSettingsPatch::default();
+            patch.patch.max_credential_days = Some(days);
+            members::change_settings(&form.holder.app, &form.holder.caller, &patch).await
+        }
         Err(_) => Err(Problem::invalid("maxCredentialDays", "must be a number of days")),
     };
-    changed(&form.holder, &NewMember::default(), limited.map(|_| "limited")).await
+    changed(&form.holder, &NewMember::default(), limited.map(|()| "limited")).await
+}
+
+pub async fn set_default_ttl(form: Submitted<Session, DefaultTtl>) -> Result<Response, Problem> {
+    let set = async {
+        let mut patch = types::AccountSettingsPatch::default();
+        patch.default_cluster_ttl_seconds = Some(super::maintenance::typed_seconds(DEFAULT_TTL, &form.fields.ttl)?.unwrap_or(0));
+        members::change_settings(&form.holder.app, &form.holder.caller, &patch).await
+    };
+    changed(&form.holder, &NewMember::default(), set.await.map(|()| "default-ttl")).await
 }
 
 #[cfg(test)]
@@ -180,8 +225,10 @@ mod tests {
             members: vec![fields.request().unwrap().into_member()],
             ..AccountSettingsSpec::default()
         };
-        let page = |is_owner| view(&View { token: "t", settings: &settings, is_owner, fields: &fields, done: None, problem: None }).into_string();
-        assert_eq!([true, false].map(|is_owner| page(is_owner).matches("<form").count()), [3, 0]);
+        let page = |is_owner| {
+            view(&View { token: "t", settings: &settings, default_ttl: None, is_owner, fields: &fields, done: None, problem: None }).into_string()
+        };
+        assert_eq!([true, false].map(|is_owner| page(is_owner).matches("<form").count()), [4, 0]);
         assert!(page(false).contains("acme:&lt;b&gt; <span") && page(false).contains("pr-*, shop"), "{}", page(false));
     }
 }

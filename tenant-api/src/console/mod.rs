@@ -41,6 +41,7 @@ mod layout;
 mod limits;
 mod live_nodes;
 mod logs;
+mod maintenance;
 mod members;
 mod monthly_usage;
 mod named_settings;
@@ -113,6 +114,8 @@ pub fn router() -> Router<App> {
         .route("/deleted-clusters", Somewhere(Viewer), get(backups::deleted::list))
         .route("/undelete", Somewhere(Admin), get(backups::deleted::page).post(backups::deleted::submit))
         .route("/clusters/{name}/nodes", Cluster(Viewer), get(nodes::page))
+        .route("/clusters/{name}/maintenance", Cluster(Viewer), get(maintenance::page))
+        .route("/clusters/{name}/extend", Cluster(Admin), post(maintenance::extend))
         .route("/clusters/{name}/agents", Cluster(Viewer), get(agents::page))
         .route("/clusters/{name}/agents", Cluster(Admin), post(agents::submit))
         .route("/clusters/{name}/new-node-group", Cluster(Admin), get(node_groups::page).post(node_groups::submit))
@@ -145,6 +148,7 @@ pub fn router() -> Router<App> {
         .route("/members", Account(Auditor), get(members::page))
         .route("/members", Account(Owner), post(members::submit))
         .route("/members/limit", Account(Owner), post(members::set_limit))
+        .route("/members/default-ttl", Account(Owner), post(members::set_default_ttl))
         .route("/members/{id}/remove", Account(Owner), post(members::remove))
         .route("/credentials", Account(Owner), get(issued::page))
         .route("/credentials/revoke", Account(Owner), post(issued::revoke))

@@ -8,6 +8,7 @@ use wheelhouse_kinds::fleet::cluster::{DEFAULT_DNS, DEFAULT_POD_CIDR, DEFAULT_RE
 use wheelhouse_tenant_types::{Version, VersionState};
 
 use super::form::Submitted;
+use super::maintenance::{ttl_field, typed_seconds};
 use super::named_settings::{self, Typed};
 use super::parts::{Field, choice, error_of, field, hidden, name_field, replicas, trouble};
 use super::session::Session;
@@ -31,11 +32,15 @@ pub struct NewCluster {
     dns: String,
     #[serde(default, rename = "allowedAddresses")]
     addresses: String,
+    #[serde(default, rename = "ttlSeconds")]
+    ttl: String,
     #[serde(flatten)]
     settings: Typed,
 }
 
-const FIELDS: [&str; 7] = ["name", "replicas", "version", "allowedAddresses", "network.podCIDR", "network.serviceCIDR", "network.dns"];
+const FIELDS: [&str; 8] = ["name", "replicas", "version", "allowedAddresses", "ttlSeconds", "network.podCIDR", "network.serviceCIDR", "network.dns"];
+
+const TTL_HINT: &str = "The cluster is then deleted with all its volumes. If empty, the account's default applies, if it has one.";
 
 fn view(token: &str, offered: &[Version], fields: &NewCluster, problem: Option<&Problem>) -> Markup {
     let hint = "IP addresses and CIDRs that may connect. If empty, all may, unless a deleted cluster of this name had a list.";
@@ -45,7 +50,7 @@ fn view(token: &str, offered: &[Version], fields: &NewCluster, problem: Option<&
     let labels: Vec<_> = open.map(|item| (item.version.as_str(), super::version::label(&item.version, item.state))).collect();
     let versions: Vec<_> = labels.iter().map(|(version, label)| (*version, label.as_str())).collect();
     let version = if fields.version.is_empty() { DEFAULT_VERSION } else { &fields.version };
-    let network_wrong = FIELDS[4..].iter().any(|name| error_of(problem, name).is_some());
+    let network_wrong = FIELDS[5..].iter().any(|name| error_of(problem, name).is_some());
     html! {
         nav.crumbs aria-label="Breadcrumb" { a href="/clusters" { "Clusters" } span aria-hidden="true" { "/" } span { "New" } }
         h1 { "Create a cluster" }
@@ -56,6 +61,7 @@ fn view(token: &str, offered: &[Version], fields: &NewCluster, problem: Option<&
             (replicas(fields.replicas.parse().unwrap_or(DEFAULT_REPLICAS), problem))
             (choice("version", "Kubernetes version", &versions, version, problem))
             (field(&addresses, problem))
+            (ttl_field("ttlSeconds", "Time to live", TTL_HINT, &fields.ttl, problem))
             details.more open[network_wrong] {
                 summary { "Network" }
                 p.hint { "You cannot change these later, but you can add pod ranges. Leave them empty to use the defaults." }
@@ -103,7 +109,8 @@ pub async fn submit(form: Submitted<Session, NewCluster>) -> Result<Response, Pr
         list = addresses_of_namesake(&session.caller, fields.name.trim()).await?;
     }
     let made = async {
-        let extras = clusters::Extras { settings: named_settings::given(&fields.settings)?, allowed_addresses: Some(list), public_issuer: None };
+        let (settings, ttl_seconds) = (named_settings::given(&fields.settings)?, typed_seconds("ttlSeconds", &fields.ttl)?);
+        let extras = clusters::Extras { settings, allowed_addresses: Some(list), public_issuer: None, ttl_seconds };
         clusters::make_empty(&session.app, &session.caller, fields.request(), extras, &once.idempotency()).await
     };
     match made.await {

@@ -97,6 +97,7 @@ pub fn done(code: Option<&str>) -> Markup {
         Some("revoked") => "Revoked. The credential no longer works.",
         Some("scaled") => "The number of replicas was changed. Five replicas need five hosts; with fewer, the cluster runs with three.",
         Some("suspended") => "The cluster was suspended, and the machines of its node groups stop. Its data is kept.",
+        Some("default-ttl") => "The default time to live was changed. It applies to clusters that are created from now on.",
         Some("resumed") => "The cluster was resumed.",
         Some("range-added") => "The pod range was added.",
         Some("access-changed") => "The change was saved.",

@@ -101,6 +101,10 @@ fn view(token: &str, cluster: &PublicCluster, code: Option<&str>, problem: Optio
                 button type="submit" { (if cluster.deletion_protection { "Turn off protection" } else { "Turn on protection" }) }
             }
         }))
+        (card("maintenance", "Maintenance and time to live", html! {
+            p { "See what the maintenance window will do and has done, or have the cluster deleted after a time." }
+            p { a.button href={ (base) "/maintenance" } { "Open maintenance…" } }
+        }))
         (card("named", "Settings by name", html! {
             p { "Edit the settings under the names that the CLI and the API use." }
             p { a.button href={ (base) "/named-settings" } { "Open the list…" } }

@@ -11,6 +11,7 @@
 
 mod addresses;
 mod discovery;
+mod managers;
 mod read;
 mod rules;
 mod status;

@@ -61,6 +61,9 @@ pub fn admit(kind: Kind, sent: &Value, current: &Value) -> Result<Value, Failure
             admitted["metadata"]["annotations"][setting.annotation()] = value.to_string().into();
         }
     }
+    if kind == Kind::Cluster {
+        super::managers::to_stored(&mut admitted["metadata"]);
+    }
     restore_last_applied(&mut admitted, current);
     check_size(&admitted, current)?;
     Ok(admitted)

@@ -1,11 +1,13 @@
 //! `spec.version` of a Cluster object: the next version orders an upgrade, an omitted one changes nothing, and any other is refused.
 //!
 //! The stored field follows the cluster, so no request writes it. A lower version is not a rollback: after an upgrade by other means, every
-//! sync would undo it. Refusals are 403, because Flux's `force` deletes and recreates an object after a 409 or a 422.
+//! sync would undo it. After an automatic upgrade, `spec` keeps showing the manifest's version, and `status` has the real one.
+//! Refusals are 403, because Flux's `force` deletes and recreates an object after a 409 or a 422.
 
 use serde::Deserialize;
 use serde_json::{Value, json};
 use wheelhouse_kinds::fleet::Cluster;
+use wheelhouse_kinds::fleet::annotations::DECLARED_VERSION;
 use wheelhouse_kinds::fleet::cluster::DEFAULT_VERSION;
 use wheelhouse_meta::patch::merge_value;
 use wheelhouse_tenant_types::{UpgradeRequest, parse};
@@ -26,6 +28,18 @@ pub struct Pending {
 /// The version that tenants see in `spec`: that of a running order, else the cluster's.
 pub fn desired(cluster: &Cluster) -> &str {
     cluster.pending_upgrade().map_or(&cluster.spec.version, |order| &order.to)
+}
+
+/// The version that a manifest may keep although maintenance windows have upgraded the cluster, or else [`desired`].
+pub fn shown(cluster: &Cluster) -> &str {
+    cluster.declared_version().map_or_else(|| desired(cluster), |minor| minor.name())
+}
+
+/// The merge patch after which [`shown`] is the version in `sent`, where the service has already gone beyond it. It must have passed [`take`].
+pub fn declare(sent: &Value, current: &Value) -> Option<Value> {
+    let (cluster, asked) = (Cluster::deserialize(current).ok()?, sent["spec"]["version"].as_str().filter(|asked| !asked.is_empty())?);
+    cluster.declared_version().filter(|declared| declared.name() != asked)?;
+    Some(DECLARED_VERSION.patch((parse::minor(asked) < parse::minor(desired(&cluster))).then_some(asked)))
 }
 
 /// Puts the stored version into `sent`, and checks the upgrade that it asked for.
@@ -73,6 +87,9 @@ fn keep_stored(sent: &mut Value, cluster: &Cluster) -> Result<Option<String>, Fa
     let Some(to) = asked.as_str().filter(|text| parse::minor(text).is_some() && parse::version(text) == *text) else {
         return Err(Failure::new(403, format!("spec.version must be written like {desired:?}: a string, with the v and without a patch number")));
     };
+    if parse::minor(to) < parse::minor(desired) && parse::minor(to) >= parse::minor(shown(cluster)) {
+        return Ok(None);
+    }
     if parse::minor(to) < parse::minor(desired) {
         let advice = format!("set it to {desired}, or run `wheelhouse cluster rollback {name}` first");
         return Err(Failure::new(403, format!("spec.version: cluster {name:?} has {desired}, and a manifest cannot lower that to {to}; {advice}")));
@@ -119,6 +136,19 @@ mod tests {
         }
         assert_eq!(refusal(Problem::invalid("to", "too far")).0["message"], "spec.version: too far");
         assert_eq!([Problem::conflict(""), Problem::unavailable("")].map(|problem| refusal(problem).0["code"].as_u64()), [Some(403), Some(503)]);
+    }
+
+    #[test]
+    fn a_manifest_keeps_its_version_after_an_automatic_upgrade_and_may_catch_up() {
+        let stored = DECLARED_VERSION.set_in(json!({"spec": {"version": "v1.37"}}), "v1.35");
+        let after = |asked: &str| {
+            let (mut sent, mut stored) = (json!({"spec": {"version": asked}}), stored.clone());
+            let declared = declare(&sent, &stored);
+            assert_eq!(keep_stored(&mut sent, &decode(&stored).unwrap()).ok(), Some(None), "{asked} orders nothing");
+            declared.into_iter().for_each(|patch| merge_value(&mut stored, patch));
+            (sent["spec"]["version"].clone(), shown(&decode(&stored).unwrap()).to_owned())
+        };
+        assert_eq!(["v1.35", "v1.36", "v1.37"].map(after), ["v1.35", "v1.36", "v1.37"].map(|asked| (json!("v1.37"), asked.to_owned())));
     }
 
     #[test]

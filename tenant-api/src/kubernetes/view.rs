@@ -88,6 +88,7 @@ pub fn public(kind: Kind, stored: &Value) -> Value {
     // Zero values are not stored. A manifest that spells one out must not look out of sync.
     match kind {
         Kind::Cluster => {
+            super::managers::to_view(&mut metadata);
             spec["suspended"] = (spec["suspended"] == true).into();
             spec["deletionProtection"] = (spec["deletionProtection"] == true).into();
             for setting in Setting::all_annotated() {
@@ -98,6 +99,9 @@ pub fn public(kind: Kind, stored: &Value) -> Value {
             if let Some(order) = crate::clusters::upgrades::progress(&cluster) {
                 spec["version"] = super::version::desired(&cluster).into();
                 status["upgrade"] = json!(order);
+            }
+            if cluster.declared_version().is_some() {
+                spec["version"] = super::version::shown(&cluster).into();
             }
         }
         Kind::NodeGroup => {

@@ -9,19 +9,22 @@ use http_body_util::BodyExt;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use wheelhouse_client::{ClientError, ListOptions, PatchKind, ResponseBody};
+use wheelhouse_kinds::fleet::cluster::settings::table::EXPIRES_AT;
 use wheelhouse_kinds::fleet::cluster::settings::{ClusterSettings, Setting};
 use wheelhouse_kinds::fleet::node_group::NodeGroupKind;
 use wheelhouse_kinds::fleet::{self, Cluster, NodeGroup};
 use wheelhouse_kinds::kind::TypedKind;
 use wheelhouse_meta::patch::{json_patch, merge_patch, merge_value};
+use wheelhouse_tenant_types::SettingValues;
 use wheelhouse_tenant_types::consent::{self, Request};
 
 use super::status::Failure;
 use super::view::{Kind, public, select};
 use super::{Call, addresses, rules};
-use crate::clusters::{WRITE_ATTEMPTS, cluster_settings, deletion_protection, upgrades};
+use crate::clusters::{WRITE_ATTEMPTS, cluster_settings, deletion_protection, expiry, upgrades};
 use crate::limits::MAX_BODY_BYTES;
 use crate::problem::Problem;
+use crate::time_to_live;
 use crate::{node_groups, record, versions};
 
 const JSON: &str = "application/json";
@@ -169,7 +172,7 @@ async fn patch_view(call: &Call, patch: &[u8]) -> Result<Written, Failure> {
 }
 
 async fn update(call: &Call, sent: &Value, current: &Value) -> Result<Written, Failure> {
-    let mut sent = sent.clone();
+    let (declared, mut sent) = (super::version::declare(sent, current), sent.clone());
     let upgrade = super::version::take(call, &mut sent, current).await?;
     let mut object = rules::replacement(call.kind, &sent, current)?;
     check_machines(call, &object, current).await?;
@@ -179,7 +182,25 @@ async fn update(call: &Call, sent: &Value, current: &Value) -> Result<Written, F
     if let Some(record) = record_size(call, &object, current).await? {
         merge_value(&mut object, record);
     }
-    with_upgrade(call, current, send(call, Method::PUT, &call.url(&PARAMETERS), &object).await?, upgrade).await
+    let written = send(call, Method::PUT, &call.url(&PARAMETERS), &object).await?;
+    with_upgrade(call, current, annotate(call, current, written, declared).await?, upgrade).await
+}
+
+/// Stores the authors of the settings that a write has changed, and the version that it has `declared`.
+/// In the write itself, these annotations would belong to the tenant's field manager.
+async fn annotate(call: &Call, before: &Value, (code, mut written): Written, declared: Option<Value>) -> Result<Written, Failure> {
+    let mut patch = declared.unwrap_or_else(|| json!({}));
+    crate::clusters::sign(&call.caller, &json!(changed_settings(&written, before)), &mut patch);
+    if patch == json!({}) {
+        return Ok((code, written));
+    }
+    if is_dry_run(call) {
+        merge_value(&mut written, patch);
+        return Ok((code, written));
+    }
+    patch["metadata"]["uid"] = written["metadata"]["uid"].clone();
+    let name = written["metadata"]["name"].as_str().unwrap_or_default();
+    Ok((code, call.caller.clusters().patch(name, "", PatchKind::Merge, "", &patch).await?))
 }
 
 async fn with_upgrade(call: &Call, before: &Value, (code, written): Written, upgrade: Option<super::version::Pending>) -> Result<Written, Failure> {
@@ -205,7 +226,7 @@ async fn apply(call: &Call, sent: &Value) -> Result<Written, Failure> {
         }
         current => current?,
     };
-    let mut sent = sent.clone();
+    let (declared, mut sent) = (super::version::declare(sent, &current), sent.clone());
     let upgrade = super::version::take(call, &mut sent, &current).await?;
     let mut object = rules::admit(call.kind, &sent, &current)?;
     check_machines(call, &object, &current).await?;
@@ -222,7 +243,7 @@ async fn apply(call: &Call, sent: &Value) -> Result<Written, Failure> {
     }
     let is_unchanged = public(call.kind, &dry_run.1) == public(call.kind, &current);
     let written = if is_dry_run(call) || is_unchanged { dry_run } else { send(call, Method::PATCH, &url, &object).await? };
-    with_upgrade(call, &current, written, upgrade).await
+    with_upgrade(call, &current, annotate(call, &current, written, declared).await?, upgrade).await
 }
 
 async fn new_object(call: &Call, sent: &Value) -> Result<Value, Failure> {
@@ -240,7 +261,7 @@ async fn new_object(call: &Call, sent: &Value) -> Result<Value, Failure> {
 }
 
 async fn send_new(call: &Call, method: Method, object: &Value) -> Result<Written, Failure> {
-    let (code, created) = send(call, method, &call.url(&PARAMETERS), object).await?;
+    let (code, created) = annotate(call, &Value::Null, send(call, method, &call.url(&PARAMETERS), object).await?, None).await?;
     if call.kind == Kind::Cluster && !is_dry_run(call) {
         cluster_settings::record_new(&serde_json::from_value(created.clone()).unwrap_or_default());
     }
@@ -249,12 +270,20 @@ async fn send_new(call: &Call, method: Method, object: &Value) -> Result<Written
 
 /// Checks the settings that a write changes, as the REST API does. Those in the spec need only the role that every write needs.
 async fn check_settings(call: &Call, result: &Value, current: &Value) -> Result<(), Failure> {
+    let (name, changes) = (result["metadata"]["name"].as_str().unwrap_or_default(), changed_settings(result, current));
+    let checked = cluster_settings::checked(&call.app, &call.caller, name, &changes).await.map(drop);
+    let expires = ClusterSettings::annotated_in(result).read(&EXPIRES_AT).is_some();
+    let checked = match time_to_live::maximum(&call.caller) {
+        Some(most) if current.is_null() && !expires => Err(expiry::over_maximum(most)),
+        _ => checked,
+    };
+    // Clients retry a 409, and Flux recreates an object after a 422.
+    checked.map_err(|problem| if [409, 422].contains(&problem.status.as_u16()) { Failure::new(403, problem.detail) } else { problem.into() })
+}
+
+fn changed_settings(result: &Value, current: &Value) -> SettingValues {
     let (new, old) = (ClusterSettings::annotated_in(result), ClusterSettings::annotated_in(current));
-    let changed = Setting::all_annotated().filter(|setting| new.get(setting) != old.get(setting));
-    let changes = changed.map(|setting| (setting.name, new.get(setting))).collect();
-    let checked = cluster_settings::checked(&call.app, &call.caller, result["metadata"]["name"].as_str().unwrap_or_default(), &changes).await;
-    // Clients retry a 409.
-    checked.map(drop).map_err(|problem| if problem.status == StatusCode::CONFLICT { Failure::new(403, problem.detail) } else { problem.into() })
+    Setting::all_annotated().filter(|setting| new.get(setting) != old.get(setting)).map(|setting| (setting.name, new.get(setting))).collect()
 }
 
 /// Only a NodeGroup has an image and a provider. `current` is null for a new object.
@@ -333,7 +362,8 @@ async fn send(call: &Call, method: Method, url: &str, body: &Value) -> Result<Wr
     // Flux recreates an object after a 422.
     written.map_err(|failure| {
         let refused = upgrades::refused_suspension(&failure.0).map(|message| Failure::new(403, format!("spec.version: {message}")));
-        refused.unwrap_or(failure)
+        let is_expiry = failure.0["details"]["causes"][0]["field"] == "spec.expiresAt";
+        refused.or_else(|| Some(Failure::new(403, failure.0["message"].as_str().filter(|_| is_expiry)?))).unwrap_or(failure)
     })
 }
 

@@ -17,7 +17,6 @@ use wheelhouse_tenant_types::{AgentBuild, AgentUpgrade, AgentUpgradeRequest, Age
 use crate::auth::Caller;
 use crate::cluster_access::bundle;
 use crate::cluster_access::reader::{ClusterReader, require_ready, unreachable};
-use crate::clusters::cluster_settings::require_support;
 use crate::clusters::{OnCluster, patch_spec};
 use crate::draw::Draw;
 use crate::pages::Sent;
@@ -73,6 +72,14 @@ pub async fn read(app: &App, caller: &Caller, cluster: &Cluster) -> Result<Agent
     // First, so that the nodes are at least as new as a result.
     let upgrade = last_upgrade(app, caller, cluster, &bundle).await?.map(|(_, status)| status);
     let builds = common_builds(app, caller, cluster, &bundle).await?;
+    Ok(agent_protocol::agents(builds, list(&reader).await?, upgrade))
+}
+
+pub async fn nodes(app: &App, caller: &Caller, cluster: &Cluster) -> Result<Vec<AgentNode>, Problem> {
+    list(&ClusterReader::open(app, caller, cluster).await?).await
+}
+
+async fn list(reader: &ClusterReader) -> Result<Vec<AgentNode>, Problem> {
     let mut nodes = Vec::new();
     let mut next = String::new();
     for _ in 0..MAX_PAGES {
@@ -81,7 +88,7 @@ pub async fn read(app: &App, caller: &Caller, cluster: &Cluster) -> Result<Agent
         nodes.extend(page.items);
         next = page.metadata.continue_.unwrap_or_default();
         if next.is_empty() {
-            return Ok(agent_protocol::agents(builds, nodes, upgrade));
+            return Ok(nodes);
         }
     }
     Err(Problem::conflict("the cluster has too many nodes to list here; use kubectl"))
@@ -109,7 +116,7 @@ pub async fn upgrade(app: &App, caller: &Caller, cluster: &Cluster, trial_second
     let now = app.clock.now();
     let order = Order { id: Draw::fresh().id(ORDER_ID_LENGTH), builds, trial_seconds, expires: now.plus(ORDER_LIFE).as_secs() };
     let fields = Order::SETTING.set_to(&Record(Some(order.clone())));
-    require_support(app, &fields).await?;
+    crate::hosts::require_settings(app, &fields).await?;
     patch_spec(caller, cluster.name(), fields).await?;
     Ok(order.status(None, now.as_secs()))
 }

@@ -26,7 +26,7 @@ const EXTENDS: [(&str, &str); 10] = [
 
 /// Fields of a request that the schemas which extend it do not repeat.
 const WRITE_ONLY: [(&str, &[&str]); 3] =
-    [("ApiKeyRequest", &["ttlSeconds"]), ("ClusterRequest", &["from", "settings"]), ("NodeGroupPatch", &["removeInstances"])];
+    [("ApiKeyRequest", &["ttlSeconds"]), ("ClusterRequest", &["from", "settings", "ttlSeconds"]), ("NodeGroupPatch", &["removeInstances"])];
 
 fn reference(document: &Value) -> String {
     let mut page = "\n## Operations\n\n| Request | Description | Role | Parameters | Body | Response |\n|---|---|---|---|---|---|\n".to_owned();

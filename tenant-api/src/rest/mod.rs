@@ -33,8 +33,8 @@ pub(crate) fn all() -> Vec<Route> {
             .needs(Somewhere(Viewer)),
         get("/v1/usage", crate::accounts::monthly_usage::get).named("getMonthlyUsage", "Get what the account used in a month").needs(Account(Viewer)),
 
-        post("/v1/api-keys", 201, api_keys::create).named("createApiKey", "Create an API key").body_is_optional().needs(Account(Owner)),
-        get("/v1/api-keys", api_keys::list).named("listApiKeys", "List API keys").needs(Account(Auditor)),
+        post("/v1/api-keys", 201, api_keys::create_limited).named("createApiKey", "Create an API key").body_is_optional().needs(Account(Owner)),
+        get("/v1/api-keys", api_keys::list_limited).named("listApiKeys", "List API keys").needs(Account(Auditor)),
         delete("/v1/api-keys/{id}", 204, api_keys::revoke).named("revokeApiKey", "Revoke an API key, unless it is the last one")
             .needs(Account(Owner)),
         delete("/v1/api-keys", 204, api_keys::revoke_logins).named("revokeLogins", "Revoke all logins of a user").needs(Account(Owner)),
@@ -48,7 +48,8 @@ pub(crate) fn all() -> Vec<Route> {
         post("/v1/credentials/revoke", 200, crate::credentials::issued::revoke).named("revokeCredentials", "Revoke all credentials that stem from a user")
             .creates_nothing().needs(Account(Owner)),
         get("/v1/settings", members::settings).named("getSettings", "Get the account's settings").needs(Account(Auditor)),
-        patch("/v1/settings", members::patch_settings).named("updateSettings", "Limit the life of new credentials").needs(Account(Owner)),
+        patch("/v1/settings", members::patch_settings).named("updateSettings", "Limit the life of new credentials or clusters")
+            .needs(Account(Owner)),
 
         post("/v1/identity-providers", 201, identity_providers::create).named("createIdentityProvider", "Trust an identity provider")
             .creates_nothing().needs(Account(Owner)),
@@ -77,9 +78,9 @@ pub(crate) fn all() -> Vec<Route> {
         get("/v1/providers", providers::list).named("listProviders", "List the available node group providers").needs(Any),
 
         post("/v1/clusters", 202, clusters::create_with_settings).named("createCluster", "Create or clone a cluster").needs(Somewhere(Admin)),
-        get("/v1/clusters", clusters::list).named("listClusters", "List clusters").needs(Any),
-        get("/v1/clusters/{name}", clusters::get).named("getCluster", "Get a cluster, or wait for its next change").needs(Cluster(User)),
-        patch("/v1/clusters/{name}", clusters::patch).named("updateCluster", "Change a cluster's settings")
+        get("/v1/clusters", clusters::list_shown).named("listClusters", "List clusters").needs(Any),
+        get("/v1/clusters/{name}", clusters::get_shown).named("getCluster", "Get a cluster, or wait for its next change").needs(Cluster(User)),
+        patch("/v1/clusters/{name}", clusters::patch_shown).named("updateCluster", "Change a cluster's settings")
             .needs(Cluster(Admin)),
         delete("/v1/clusters/{name}", 202, clusters::delete).named("deleteCluster", "Delete a cluster and everything in it").needs(Cluster(Admin))
             .gives_up_volumes(),
@@ -87,6 +88,10 @@ pub(crate) fn all() -> Vec<Route> {
             .needs(Cluster(Viewer)),
         patch("/v1/clusters/{name}/settings", cluster_settings::patch).named("updateClusterSettings", "Change settings by name")
             .needs(Cluster(Admin)),
+        post("/v1/clusters/{name}/extend", 200, clusters::expiry::post).named("extendCluster", "Give a cluster a new time to live").creates_nothing()
+            .needs(Cluster(Admin)),
+        get("/v1/clusters/{name}/maintenance", crate::maintenance::get).named("getMaintenance", "Get the next and the last maintenance window")
+            .needs(Cluster(Viewer)),
         get("/v1/clusters/{name}/usage", usage::get).named("getClusterUsage", "Get CPU, memory and requests for the last day").needs(Cluster(Viewer)),
         get("/v1/clusters/{name}/metrics", crate::clusters::metrics::get).named("getClusterMetrics", "Get all replicas' metrics, in Prometheus' format")
             .text_response().needs(Cluster(Viewer)),

@@ -13,11 +13,14 @@ pub fn add<T: ToSchema>(schemas: &mut Vec<Named>) {
     T::schemas(schemas);
 }
 
-/// `components.schemas`. Of several schemas with one name, the first counts.
+/// `components.schemas`. Of several schemas with one name, the first that adds fields to another counts, or else the first.
 pub fn of<'a>(schemas: impl IntoIterator<Item = &'a Named>) -> Value {
     let mut derived = Map::new();
     for (name, schema) in schemas {
-        derived.entry(name).or_insert_with(|| tidy(json!(schema)));
+        let schema = tidy(json!(schema));
+        if derived.get(name).is_none_or(|known: &Value| known["allOf"].is_null() && !schema["allOf"].is_null()) {
+            derived.insert(name.clone(), schema);
+        }
     }
     let derived = Value::Object(derived);
     let named = derived.as_object().into_iter().flatten();

@@ -6,14 +6,14 @@ use std::sync::LazyLock;
 
 use serde_json::{Value, json};
 use wheelhouse_kinds::fleet::cluster::settings::Setting;
-use wheelhouse_tenant_types::{Cluster, ClusterPatch, NewClusterRequest, NodeGroup, NodeGroupRequest};
+use wheelhouse_tenant_types::{ClusterPatch, NewClusterRequest, NodeGroup, NodeGroupRequest, ShownCluster};
 
 use super::components::{self, add, resolve};
 
 /// The schemas that the objects take their fields from, as the OpenAPI document has them.
 pub static SCHEMAS: LazyLock<Value> = LazyLock::new(|| {
     let mut schemas = Vec::new();
-    for add in [add::<NewClusterRequest>, add::<ClusterPatch>, add::<Cluster>, add::<NodeGroupRequest>, add::<NodeGroup>] {
+    for add in [add::<NewClusterRequest>, add::<ClusterPatch>, add::<ShownCluster>, add::<NodeGroupRequest>, add::<NodeGroup>] {
         add(&mut schemas);
     }
     components::of(&schemas)

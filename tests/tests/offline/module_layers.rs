@@ -35,7 +35,21 @@ const TENANT_API: Crate = Crate {
             "cluster_access",
         ],
         // The operations.
-        &["versions", "accounts", "api_keys", "clusters", "credentials", "kubeconfigs", "node_tokens", "nodes", "node_groups", "logs", "tenants"],
+        &[
+            "versions",
+            "time_to_live",
+            "accounts",
+            "api_keys",
+            "clusters",
+            "credentials",
+            "kubeconfigs",
+            "node_tokens",
+            "nodes",
+            "node_groups",
+            "maintenance",
+            "logs",
+            "tenants",
+        ],
         // The fronts.
         &["rest", "openapi", "kubernetes", "console"],
         // The wiring.

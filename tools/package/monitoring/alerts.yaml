@@ -274,6 +274,13 @@ groups:
         annotations:
           summary: "{{ $value }} clusters have the fault {{ $labels.condition }}: {{ $labels.reason }}."
           runbook_url: file:///usr/share/doc/wheelhouse/docs/operator/alerts.md#wheelhousemanyclustersaffected
+      - alert: WheelhouseAgentHeld
+        expr: max(wheelhouse_fleet_agent_failures) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The offered node agent has failed in a cluster, so no maintenance window installs it."
+          runbook_url: file:///usr/share/doc/wheelhouse/docs/operator/alerts.md#wheelhouseagentheld
       - alert: WheelhouseReplicaFaults
         expr: increase(wheelhouse_host_replica_faults_total[10m]) > 3
         for: 5m

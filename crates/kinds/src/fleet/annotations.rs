@@ -36,6 +36,12 @@ annotations! {
     ROTATE_ISSUER_KEY: str = string("fleet.wheelhouse.dev/rotate-issuer-key"), on Cluster;
     /// The value of the cluster setting with this name, unless the spec has a field for it.
     SETTING: Value = json("settings.fleet.wheelhouse.dev/"), on Cluster, ControlPlaneReplica, ConfigMap;
+    /// Who gave the setting with this name its value and when, for the audit events of what the service then does by itself.
+    SET_BY: Value = json("fleet.wheelhouse.dev/set-by-"), on Cluster;
+    /// What the last maintenance window did, or is doing.
+    MAINTENANCE: Value = json("fleet.wheelhouse.dev/maintenance"), on Cluster;
+    /// The version that the tenant last chose before a maintenance window upgraded the cluster, which manifests may keep.
+    DECLARED_VERSION: str = string("fleet.wheelhouse.dev/declared-version"), on Cluster;
     /// The size of the audit log in whole GiB, which the system cluster's leader measures and omits if it is zero.
     AUDIT_GIB: u64 = plain("fleet.wheelhouse.dev/audit-gib"), on Cluster;
     /// The size of the backups in whole GiB, which the system cluster's leader measures and omits if it is zero.
@@ -66,6 +72,10 @@ annotations! {
 
     /// `ORDINAL/TOKEN`: the last machine that a roll replaces, and the token ID of the template at its start.
     ROLL: str = string("fleet.wheelhouse.dev/roll"), on NodeGroup;
+    /// When each machine was launched, by its ordinal and in Unix seconds.
+    LAUNCHED: Value = json("fleet.wheelhouse.dev/launched"), on NodeGroup;
+    /// A maintenance window's order to replace the machines that were launched before a time, and when that order ends.
+    REPLACE_OLD: Value = json("fleet.wheelhouse.dev/replace-old"), on NodeGroup;
     /// The IDs of the machines that a scale-down drains and terminates.
     REMOVE_INSTANCES: [String] = list("fleet.wheelhouse.dev/remove-instances"), on NodeGroup;
     /// The volumes that the group's controller last found on each machine.
@@ -116,6 +126,10 @@ annotations! {
 
     /// The users and keys (`key:ID`) that a credential stems from, its creator first.
     CREATED_BY: Vec<String> = json("fleet.wheelhouse.dev/created-by"), on ApiKey, Secret;
+    /// The longest time to live, in seconds, of the clusters that this key creates or extends.
+    MAX_CLUSTER_TTL: u64 = plain("fleet.wheelhouse.dev/max-cluster-ttl"), on ApiKey;
+    /// The time to live, in seconds, of new clusters that ask for none.
+    DEFAULT_CLUSTER_TTL: u64 = plain("fleet.wheelhouse.dev/default-cluster-ttl"), on AccountSettings;
     /// A random value that only changes the key's `resourceVersion`, so that concurrent revocations cannot remove the last key.
     REVOCATION_GUARD: str = string("fleet.wheelhouse.dev/revocation-guard"), on ApiKey;
     /// The name under which the cluster with this ID is being undeleted, and when that claim expires.

@@ -1,9 +1,11 @@
-//! `init --recover`: the first host of a service that is rebuilt from its bucket. It only reads the bucket.
+//! `init --recover`: the first host of a service that is rebuilt from its bucket. It only reads the bucket,
+//! except that `--new-ca` changes its owner.
 //!
 //! The recovery key opens the system cluster's keys, and with them its last archived state. That state is changed so that every cluster is loaded
 //! from its own archive on new replicas, and is left in the data directory for the system cluster's first leader.
 
 mod check;
+mod new_ca;
 mod rehearsal;
 mod system_state;
 
@@ -60,6 +62,19 @@ pub struct Prepared {
     pub bundle: ClusterBundle,
     pub operator_key: SealingKey,
     pub is_rehearsal: bool,
+    /// Set if the CA is new.
+    bucket: Option<Bucket>,
+}
+
+impl Prepared {
+    /// Makes a new CA the bucket's owner, which the old hosts then refuse to write to. Call it once the host's files have that CA.
+    pub async fn take_bucket(&self) -> anyhow::Result<()> {
+        let Some(bucket) = &self.bucket else { return Ok(()) };
+        let failed = "failed to give the bucket to the new CA; empty the data directory, and recover with --new-ca again";
+        bucket.transfer_to(&self.bundle.authority()?.hash()).await.context(failed)?;
+        eprintln!("{}", new_ca::NOTICE);
+        Ok(())
+    }
 }
 
 impl<'a> FirstHost<'a> {
@@ -96,8 +111,11 @@ async fn prepare(Recovery { location, bucket, key }: Recovery, host: FirstHost<'
             Err(error) => eprintln!("warning: cluster {cluster}: {error:#}"),
         }
     }
-    let operator_key = operator_key(&service.operator_keys)?;
-    let recovered = system_state::recover(&past.state, &escrows, &operator_key, host.name, is_rehearsal, SystemClock.now())?;
+    let (mut operator_key, mut bundle) = (operator_key(&service.operator_keys)?, system.bundle.clone());
+    let mut recovered = system_state::recover(&past.state, &escrows, &operator_key, host.name, is_rehearsal, SystemClock.now())?;
+    if purpose.new_ca {
+        (recovered.state, operator_key) = new_ca::replace_keys(&recovered.state, &mut bundle, &operator_key, SystemClock.now())?;
+    }
 
     remove_seed(host.data_dir);
     let seed = Archive::new(Bucket::open(&seed_folder(host.data_dir))?, ClusterId::system(), &system.bundle.archive_keys());
@@ -118,7 +136,8 @@ async fn prepare(Recovery { location, bucket, key }: Recovery, host: FirstHost<'
     if !is_rehearsal && host.endpoint != service.endpoint {
         eprintln!("warning: the service was at {}; kubeconfigs and nodes that use that address must be changed", service.endpoint);
     }
-    Ok(Prepared { system: recovered.system, bundle: system.bundle, operator_key: operator_key.without_fallback(), is_rehearsal })
+    let bucket = purpose.new_ca.then(|| bucket.clone());
+    Ok(Prepared { system: recovered.system, bundle, operator_key: operator_key.without_fallback(), is_rehearsal, bucket })
 }
 
 /// `recovery-key`: writes a new key, and prints its public half.

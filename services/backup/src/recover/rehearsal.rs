@@ -20,6 +20,9 @@ pub struct Purpose {
     /// With --recover: replace the service, although both the archive's location and --endpoint differ from the service's.
     #[arg(long, requires = "recover", conflicts_with = "rehearse")]
     pub take_over: bool,
+    /// With --recover: give the service a new CA and operator key, which locks all old hosts out. Tenants' kubeconfigs and nodes keep working.
+    #[arg(long, requires = "recover")]
+    pub new_ca: bool,
 }
 
 /// One spelling for each location, as far as that can be told without a request.
@@ -58,19 +61,19 @@ mod tests {
 
     #[test]
     fn rehearsal_needs_its_own_archive_and_endpoint() {
-        assert_eq!(outcomes(&Purpose { rehearse: true, take_over: false }, "real"), [None, None, None, Some(true)]);
+        assert_eq!(outcomes(&Purpose { rehearse: true, ..Purpose::default() }, "real"), [None, None, None, Some(true)]);
     }
 
     #[test]
     fn recovery_of_a_copy_at_another_endpoint_is_a_rehearsal_unless_it_takes_over() {
         assert_eq!(outcomes(&Purpose::default(), "real"), [false, false, false, true].map(Some));
-        assert_eq!(outcomes(&Purpose { rehearse: false, take_over: true }, "real"), [Some(false); 4]);
+        assert_eq!(outcomes(&Purpose { take_over: true, ..Purpose::default() }, "real"), [Some(false); 4]);
         assert_eq!(outcomes(&Purpose::default(), ""), [Some(false); 4], "an earlier build recorded no location");
     }
 
     #[test]
     fn another_spelling_of_the_services_folder_is_not_a_copy() {
         let service = ServiceSecrets { operator_keys: Vec::new(), base_domain: String::new(), endpoint: String::new(), archive: "file:///.".into() };
-        assert!(decide(&Purpose { rehearse: true, take_over: false }, &service, "/", "https://other").is_err());
+        assert!(decide(&Purpose { rehearse: true, ..Purpose::default() }, &service, "/", "https://other").is_err());
     }
 }

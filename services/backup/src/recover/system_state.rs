@@ -15,9 +15,12 @@ use wheelhouse_fleet::cluster::custody::bundle_secret;
 use wheelhouse_fleet::effects::{unwrap_bundle, wrap_bundle};
 use wheelhouse_fleet::names::{BUNDLE_KEY, NODE_GROUP_ACCESS_NAMESPACE, SERVICE_SETTINGS, bundle_name};
 use wheelhouse_kinds::fleet::cluster::backup::DeletedCluster;
+use wheelhouse_kinds::fleet::cluster::settings::table::EXPIRES_AT;
 use wheelhouse_kinds::fleet::cluster::{FINALIZER, Member};
 use wheelhouse_kinds::fleet::tenant::TenantSpec;
-use wheelhouse_kinds::fleet::{API_VERSION, AccountSettings, Cluster, Destinations, GROUP, Object, SYSTEM_NAMESPACE, Tenant, tenant_of_namespace};
+use wheelhouse_kinds::fleet::{
+    API_VERSION, AccountSettings, Cluster, Destinations, GROUP, Object, SYSTEM_NAMESPACE, Tenant, annotations, tenant_of_namespace,
+};
 use wheelhouse_kinds::time::api_time;
 use wheelhouse_mvcc::{Command, DeleteRange, KeyRange, Op, Snapshot, State, Txn};
 use wheelhouse_pki::{ClusterBundle, SealError, SealingKey};
@@ -51,7 +54,7 @@ pub fn recover(
     is_rehearsal: bool,
     now: Timestamp,
 ) -> anyhow::Result<Recovered> {
-    let mut edit = Edit { state: State::restore(&past.header(), past.range(b"", None).map(|record| (**record).clone()), [])?, now };
+    let mut edit = Edit::of(past, now)?;
     // Old hosts count as gone, and the credentials for node groups name the old endpoint.
     for prefix in [format!("{GROUP}/controlplanereplicas/"), format!("{GROUP}/hosts/"), format!("core/secrets/{NODE_GROUP_ACCESS_NAMESPACE}/")] {
         let range = KeyRange::prefix(format!("/registry/{prefix}"));
@@ -85,6 +88,9 @@ pub fn recover(
         refound(&mut cluster, &id, host);
         keep_newest_pod_ranges(&mut cluster, escrows.get(&id).and_then(|escrowed| escrowed.spec.additional_pod_cidrs.as_deref()).unwrap_or_default());
         cluster.spec.held |= is_rehearsal && !id.is_system();
+        if is_rehearsal {
+            annotations::SETTING.with_suffix(EXPIRES_AT.setting.name).set(&mut cluster.metadata, None);
+        }
         edit.put(cluster_key(cluster.namespace(), cluster.name()), &json!(cluster));
         let bundle = edit.keep_newest_bundle(&cluster, escrows.get(&id), operator_key)?;
         if id.is_system() {
@@ -140,12 +146,20 @@ fn keep_newest_pod_ranges(cluster: &mut Cluster, escrowed: &[String]) {
     }
 }
 
-struct Edit {
+pub(super) struct Edit {
     state: State,
     now: Timestamp,
 }
 
 impl Edit {
+    pub fn of(past: &Snapshot, now: Timestamp) -> anyhow::Result<Self> {
+        Ok(Self { state: State::restore(&past.header(), past.range(b"", None).map(|record| (**record).clone()), [])?, now })
+    }
+
+    pub fn snapshot(&self) -> Snapshot {
+        self.state.snapshot()
+    }
+
     fn adopt(&mut self, id: &ClusterId, escrowed: &Escrowed) -> Cluster {
         let (namespace, name) = (&escrowed.cluster_ref.namespace, &escrowed.cluster_ref.name);
         if let Some(tenant) = tenant_of_namespace(namespace).filter(|tenant| !self.has(&tenant_key(tenant))) {
@@ -186,7 +200,7 @@ impl Edit {
     }
 
     /// The recovered service has only one operator key, also if the old one was in a rotation.
-    fn reseal<T>(&mut self, past: &Snapshot, plural: &str, kind: &str, reseal: impl Fn(&mut T) -> Result<bool, SealError>) -> anyhow::Result<()>
+    pub fn reseal<T>(&mut self, past: &Snapshot, plural: &str, kind: &str, reseal: impl Fn(&mut T) -> Result<bool, SealError>) -> anyhow::Result<()>
     where
         T: Serialize + DeserializeOwned,
     {
@@ -215,7 +229,7 @@ impl Edit {
         self.commit(Txn::default().put(key, stored::encode(object)));
     }
 
-    fn commit(&mut self, txn: Txn) {
+    pub fn commit(&mut self, txn: Txn) {
         self.state.apply(&Command::Txn { txn, fence: None }, 0);
     }
 }

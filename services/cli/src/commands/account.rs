@@ -1,10 +1,13 @@
 //! `wheelhouse account …` and `wheelhouse whoami`
 
+use std::time::Duration;
+
 use serde_json::json;
-use wheelhouse_tenant_client::types::{SettingsPatch, Tenant};
+use wheelhouse_tenant_client::types::{AccountSettingsPatch, Tenant};
 use wheelhouse_tenant_client::{Config, resolve};
 
 use super::cluster::confirm;
+use super::expiry::{self, Ttl};
 use super::login::account::account_of;
 use super::{account_kubeconfig, member};
 use crate::api::{self, Api, Reply};
@@ -24,6 +27,9 @@ pub enum Command {
         /// Longest life of new keys, logins and certificates. 0 removes the limit.
         #[arg(long, value_name = "DAYS")]
         max_credential_days: Option<u32>,
+        /// Time to live of new clusters that ask for none. They are then deleted with all their volumes. `none` removes the default.
+        #[arg(long, value_name = "DURATION", value_parser = Ttl::parse)]
+        default_cluster_ttl: Option<Ttl>,
     },
     /// Show what the account used in a month, in hours by cluster.
     Usage(super::monthly_usage::Options),
@@ -55,11 +61,17 @@ pub async fn run(connection: &Connection, output: Output, command: Command) -> R
     match command {
         Command::Show if account_of(&profile.api_key).is_some() => show_with_identity(&api, output, account).await?,
         Command::Show => output::one(output, &account, &COLUMNS),
-        Command::Settings { max_credential_days } => {
-            let patch = SettingsPatch { max_credential_days };
-            let settings = if patch == SettingsPatch::default() { api.settings().await? } else { api.patch_settings(&patch).await? };
-            let limit = settings.max_credential_days.map_or_else(|| "no limit".to_owned(), |days| days.to_string());
-            output::result(output, &settings, &format!("Longest life of new credentials, in days: {limit}"));
+        Command::Settings { max_credential_days, default_cluster_ttl } => {
+            let mut patch = AccountSettingsPatch::default();
+            patch.patch.max_credential_days = max_credential_days;
+            patch.default_cluster_ttl_seconds = default_cluster_ttl.map(|ttl| ttl.0.unwrap_or_default().as_secs());
+            let is_empty = patch == AccountSettingsPatch::default();
+            let settings = if is_empty { api.account_settings().await? } else { api.patch_account_settings(&patch).await? };
+            let limit = settings.settings.max_credential_days.map_or_else(|| "no limit".to_owned(), |days| days.to_string());
+            let ttl = settings.default_cluster_ttl_seconds.map(|seconds| expiry::text(Duration::from_secs(seconds)));
+            let ttl = ttl.map(|ttl| format!("\nDefault time to live of new clusters: {ttl}. They are then deleted with all their volumes."));
+            let ttl = ttl.or(default_cluster_ttl.map(|_| "\nDefault time to live of new clusters: none".to_owned())).unwrap_or_default();
+            output::result(output, &settings, &format!("Longest life of new credentials, in days: {limit}{ttl}"));
         }
         Command::Audit(args) => super::audit::of_account(&api, output, *args).await?,
         Command::Kubeconfig(options) => account_kubeconfig::run(&api, &profile, &account.id, output, options).await?,

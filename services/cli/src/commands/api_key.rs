@@ -1,7 +1,7 @@
 //! `wheelhouse api-key …`
 
 use serde_json::json;
-use wheelhouse_tenant_client::types::{self, ApiKeyRequest, RoleKeyRequest};
+use wheelhouse_tenant_client::types::{self, ApiKeyRequest, LimitedKeyRequest, RoleKeyRequest};
 
 use crate::api::{self, Reply};
 use crate::args::{ApiKey, Connection, Output};
@@ -21,18 +21,27 @@ const COLUMNS: [output::Column<Reply<types::ApiKey>>; 7] = [
 const WIDE: [output::Column<Reply<types::ApiKey>>; 2] =
     [("CREATED BY", |k| k.created_by.clone().unwrap_or_default()), ("LAST USED", |k| since(k.last_used_at.as_deref()))];
 
+fn max_cluster_ttl(key: &Reply<types::ApiKey>) -> String {
+    key.json["maxClusterTTLSeconds"].as_u64().map(|seconds| super::expiry::text(std::time::Duration::from_secs(seconds))).unwrap_or_default()
+}
+
 pub async fn run(connection: &Connection, output: Output, command: ApiKey) -> Result<(), CliError> {
     let api = api::connect(connection)?;
     match command {
-        ApiKey::Create { description, role, clusters, ttl } => {
+        ApiKey::Create { description, role, clusters, ttl, max_cluster_ttl } => {
             let key = ApiKeyRequest { description, ..ApiKeyRequest::default() };
             let clusters = (!clusters.is_empty()).then_some(clusters);
-            let key = api.create_role_key(&RoleKeyRequest { key, role, clusters, ttl_seconds: ttl.map(|ttl| ttl.as_secs()) }).await?;
+            let request = RoleKeyRequest { key, role, clusters, ttl_seconds: ttl.map(|ttl| ttl.as_secs()) };
+            let key = api.create_limited_key(&LimitedKeyRequest::new(request, max_cluster_ttl.map(|ttl| ttl.as_secs()))).await?;
             output::credential(output, &key, &key.text);
         }
         ApiKey::List => {
             let keys = api.api_keys().await?;
-            output::list_shortened(output, &keys, &output.columns(&COLUMNS, &WIDE), "DESCRIPTION", "There are no API keys.");
+            let mut columns = output.columns(&COLUMNS, &WIDE);
+            if keys.iter().any(|key| !max_cluster_ttl(key).is_empty()) {
+                columns.push(("MAX CLUSTER TTL", max_cluster_ttl));
+            }
+            output::list_shortened(output, &keys, &columns, "DESCRIPTION", "There are no API keys.");
         }
         ApiKey::Revoke { user: Some(user), .. } => {
             api.revoke_logins(&user).await?;

@@ -14,7 +14,7 @@ use wheelhouse_tenant_client::types::{
 
 use crate::api::{self, Api, Reply};
 use crate::args::{Cluster, ClusterName, Connection, Output};
-use crate::commands::{backup, cluster_access, etcd, events, token, upgrade};
+use crate::commands::{backup, cluster_access, etcd, events, expiry, token, upgrade};
 use crate::error::CliError;
 use crate::kubeconfig;
 use crate::output::{self, Progress, since, text};
@@ -56,7 +56,7 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
         Cluster::Allow(options) => cluster_access::allow(&api, output, options).await?,
         Cluster::Agents(ClusterName { name }) => super::agents::show(&api, output, &name).await?,
         Cluster::Settings(options) => super::cluster_settings::run(&api, output, options).await?,
-        Cluster::Create { name, replicas, version, from, pod_cidr, service_cidr, dns, allow, deletion_protection, set, wait } => {
+        Cluster::Create { name, replicas, version, from, pod_cidr, service_cidr, dns, allow, deletion_protection, ttl, set, wait } => {
             let pod_cidr: Vec<String> = pod_cidr.iter().map(|text| range("--pod-cidr", text, parse::pod_cidr)).collect::<Result<_, _>>()?;
             let service_cidr = service_cidr.map(|text| range("--service-cidr", &text, parse::service_cidr)).transpose()?;
             let network = NetworkRequest { pod_cidr: pod_cidr.first().cloned(), service_cidr, dns };
@@ -73,7 +73,14 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
             let allowed_addresses = (!allow.is_empty()).then_some(allow);
             let request = types::ClusterAccessRequest { cluster: request, public_issuer: None, allowed_addresses };
             let settings = super::cluster_settings::combined(set, Vec::new())?;
-            let mut cluster = api.create_cluster_with_settings(&types::NewClusterRequest::new(request, settings)).await?;
+            let mut request = types::NewClusterRequest::new(request, settings);
+            ttl.map_or(Ok(()), |ttl| ttl.add_to(&mut request))?;
+            let mut cluster = api.create_cluster_with_settings(&request).await?;
+            if request.ttl_seconds.is_some() && cluster.expires_at().is_none() {
+                return Err(CliError::Failed(format!("cluster {name} was created without its time to live; delete it, or run `wheelhouse cluster extend`")));
+            }
+            // Before the wait, which may fail or be interrupted.
+            expiry::notice(&cluster).inspect(|notice| output::hint(notice));
             if let Some(limit) = wait.wait {
                 cluster = ready(&api, &name, limit).await?;
             }
@@ -82,6 +89,8 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
                 output::hint(&format!("Next: wheelhouse cluster kubeconfig {name} --save && kubectl get ns"));
             }
         }
+        Cluster::Extend(options) => expiry::run(&api, output, options).await?,
+        Cluster::Maintenance(ClusterName { name }) => super::maintenance::show(&api, output, &name).await?,
         Cluster::Import(import) => super::import::run(&api, output, import).await?,
         Cluster::Upgrade(args) => upgrade::upgrade(&api, output, args).await?,
         Cluster::Rollback(args) => upgrade::rollback(&api, output, args).await?,
@@ -89,7 +98,7 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
         Cluster::List { deleted: true } => backup::deleted::list(&api, output).await?,
         Cluster::List { deleted: false } => {
             let clusters = api.clusters().await?;
-            output::list(output, &clusters, &output.columns(&COLUMNS, &WIDE), "There are no clusters. `wheelhouse cluster create NAME` creates one.");
+            output::list(output, &clusters, &columns(output, &clusters), "There are no clusters. `wheelhouse cluster create NAME` creates one.");
         }
         Cluster::Get { name, wait } => {
             let cluster = match wait.wait {
@@ -104,6 +113,7 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
                 output::print_text(&cluster_access::summary(&cluster));
                 output::print_text(&backup::summary(&cluster));
                 output::print_text(&upgrade::summary(&cluster));
+                output::print_text(&expiry::notice(&cluster).map(|notice| output::printable(&notice) + "\n").unwrap_or_default());
                 conditions(&cluster.conditions);
             }
         }
@@ -179,6 +189,12 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
         }
     }
     Ok(())
+}
+
+/// The last column appears only if a cluster expires, so that scripts find the others where they were.
+fn columns(output: Output, clusters: &[Reply<types::Cluster>]) -> Vec<output::Column<Reply<types::Cluster>>> {
+    let expires: output::Column<Reply<types::Cluster>> = ("EXPIRES IN", |c| c.expires_at().map(expiry::left).unwrap_or_default());
+    output.columns(&COLUMNS, &WIDE).into_iter().chain(clusters.iter().any(|cluster| cluster.expires_at().is_some()).then_some(expires)).collect()
 }
 
 /// All pod ranges, in the order of their use.
@@ -287,7 +303,7 @@ fn telling(cluster: &types::Cluster) -> String {
 }
 
 pub fn show(output: Output, cluster: &Reply<types::Cluster>) {
-    output::one(output, cluster, &output.columns(&COLUMNS, &WIDE));
+    output::one(output, cluster, &columns(output, std::slice::from_ref(cluster)));
     if lacks_hosts(cluster) {
         eprintln!("warning: the cluster runs with 3 of 5 replicas because the service has too few hosts; it grows when hosts are added");
     }

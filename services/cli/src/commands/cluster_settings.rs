@@ -28,7 +28,10 @@ pub struct Options {
 }
 
 pub async fn run(api: &Api, output: Output, options: Options) -> Result<(), CliError> {
+    let expiry = options.changes.iter().find(|(name, value)| name == "expiresAt" && value != "none").map(|(_, at)| Setting::text(at));
+    let consent = expiry.map(|at| super::expiry::consent(&options.name, &at));
     let settings = exchange(api, options).await?;
+    consent.inspect(|consent| output::hint(consent));
     if output.is_table() {
         output::list_shortened(output, &Vec::from_iter(settings.value.values), &COLUMNS, "DESCRIPTION", "");
     } else {

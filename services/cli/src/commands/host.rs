@@ -1,5 +1,6 @@
 //! `wheelhouse host …`: the operator's view, straight from the system control plane.
 
+mod agents;
 mod capacity;
 mod leaders;
 mod rebalance;
@@ -47,6 +48,7 @@ pub async fn run(system: &System, output: Output, command: Host) -> Result<(), C
                 None => Ok(()),
             }
         }
+        Host::Agents { approve } => agents::run(&client, output, approve).await,
         Host::Rebalance { dry_run } => rebalance::run(&client, output, dry_run).await,
         Host::Token { .. } => unreachable!("handled before a kubeconfig is read"),
     }

@@ -14,6 +14,7 @@ use wheelhouse_kinds::fleet::node_group::{Blocker, Launch, Template, reason, rol
 use wheelhouse_kinds::plan::{EventNote, EventType};
 use wheelhouse_kinds::time::api_time;
 use wheelhouse_kinds::view::Key;
+use wheelhouse_tenant_types::maintenance_plan::REPLACE_OLD;
 use wheelhouse_tenant_types::scaling;
 
 use crate::action::Action;
@@ -86,7 +87,7 @@ impl Controller {
         };
         let opened = self.clusters.open(&group).await;
         let seen = match &opened {
-            Ok(cluster) => cluster.look(group.group_name(), is_busy(&group, instances.as_deref())).await,
+            Ok(cluster) => cluster.look(group.group_name(), is_busy(&group, instances.as_deref(), self.clock.now())).await,
             Err(seen) => seen.clone(),
         };
         let seen = seen.remembering(group.status.as_ref().map_or(&[], |status| &status.conditions));
@@ -356,13 +357,15 @@ fn well(memory: &mut Memory) {
 }
 
 /// Whether somebody may have to move.
-fn is_busy(group: &NodeGroup, instances: Option<&[Instance]>) -> bool {
+fn is_busy(group: &NodeGroup, instances: Option<&[Instance]>, now: Timestamp) -> bool {
     let there: Vec<_> = instances.into_iter().flatten().filter(|i| i.is_active()).collect();
     let fingerprint = group.spec.fingerprint();
     let count = i64::try_from(there.len()).unwrap_or(i64::MAX);
     let removals = scaling::removals(group);
-    let may_go =
-        |i: &&Instance| i.fingerprint != fingerprint || roll::replaces(group, i.ordinal) || i.notice.is_some() || removals.contains(i.id.as_str());
+    let replace_old = REPLACE_OLD.get(&group.metadata).filter(|order| now.as_secs() < order.until);
+    let is_too_old = |i: &Instance| replace_old.is_some_and(|order| i.launched < order.launched_before);
+    let is_outdated = |i: &Instance| i.fingerprint != fingerprint || roll::replaces(group, i.ordinal) || is_too_old(i);
+    let may_go = |i: &&Instance| is_outdated(i) || i.notice.is_some() || removals.contains(i.id.as_str());
     group.is_deleting() || count != group.spec.wanted() || there.iter().any(may_go)
 }
 

@@ -16,6 +16,7 @@ use tokio::sync::watch;
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_client::{Client, ClientError, Identity, ListOptions, PatchKind};
 use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
+use wheelhouse_tenant_types::agent_offer::WindowOrder;
 use wheelhouse_tenant_types::agent_protocol::{AgentNode, Order, PROGRESS_KEY, PROGRESS_NAME, REQUEST_ANNOTATION};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -26,8 +27,9 @@ const NODES_PER_PAGE: u32 = 250;
 pub async fn run(client: impl Fn() -> Client, mut settings: watch::Receiver<ClusterSettings>) {
     loop {
         let order = Order::of(&settings.borrow_and_update());
+        let of_window = WindowOrder::of(&settings.borrow()).map(Box::new);
         // Boxed, so that a cluster without an order does not hold its state.
-        let work = futures::future::OptionFuture::from(order.map(|order| Box::pin(carry_out(client(), order))));
+        let work = futures::future::OptionFuture::from(order.map(|order| Box::pin(carry_out(client(), order, of_window))));
         let changed = tokio::select! {
             _ = work => settings.changed().await,
             changed = settings.changed() => changed,
@@ -38,10 +40,10 @@ pub async fn run(client: impl Fn() -> Client, mut settings: watch::Receiver<Clus
     }
 }
 
-async fn carry_out(client: Client, order: Order) {
+async fn carry_out(client: Client, order: Order, of_window: Option<Box<WindowOrder>>) {
     let client = client.identity(Identity::loopback()).user_agent("wheelhouse-agent-upgrade");
     while SystemClock.now().as_secs() < order.expires {
-        match poll(&client, &order).await {
+        match poll(&client, &order, of_window.as_deref()).await {
             Ok(true) => return,
             Ok(false) => tokio::time::sleep(POLL_INTERVAL).await,
             Err(error) => {
@@ -53,7 +55,7 @@ async fn carry_out(client: Client, order: Order) {
 }
 
 /// Returns whether the order is finished.
-async fn poll(client: &Client, order: &Order) -> Result<bool, ClientError> {
+async fn poll(client: &Client, order: &Order, of_window: Option<&WindowOrder>) -> Result<bool, ClientError> {
     let maps = client.api("", "v1", "configmaps", "kube-system");
     let nodes = client.api("", "v1", "nodes", "");
     let stored: Option<ConfigMap> = maps.find(PROGRESS_NAME).await?;
@@ -75,7 +77,8 @@ async fn poll(client: &Client, order: &Order) -> Result<bool, ClientError> {
         }
         return Ok(false);
     }
-    let all: Vec<AgentNode> = nodes.items(&ListOptions { limit: NODES_PER_PAGE, ..ListOptions::default() }).await?;
+    let mut all: Vec<AgentNode> = nodes.items(&ListOptions { limit: NODES_PER_PAGE, ..ListOptions::default() }).await?;
+    all.retain(|node| progress.wave.contains(&node.name) || !of_window.is_some_and(|order| order.spares(node)));
     let next = json!(waves::next(order, &progress, &all, now)).to_string();
     let map = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": PROGRESS_NAME}, "data": {PROGRESS_KEY: next}});
     if stored.is_some() {

@@ -19,12 +19,13 @@ use parking_lot::Mutex;
 use wheelhouse_base::{Clock, ClusterId, HostName, Timestamp};
 use wheelhouse_controllers::feed::Consumer;
 use wheelhouse_kinds::fleet::conditions::PLACED;
-use wheelhouse_kinds::fleet::{Cluster, Host, tenant_of_namespace};
+use wheelhouse_kinds::fleet::{Cluster, Host, SYSTEM_NAMESPACE, tenant_of_namespace};
 use wheelhouse_kinds::view::{Key, ObjectChange, View};
 use wheelhouse_runtime::Metrics;
+use wheelhouse_tenant_types::agent_offer::{self, Offer};
 
 use self::observe::{ClusterState, Fault, HostState};
-use crate::names::{CLUSTERS, HOSTS};
+use crate::names::{CLUSTERS, CONFIG_MAPS, HOSTS};
 
 /// Clusters that are named for one condition and reason. The alert `WheelhouseManyClustersAffected` has the same number.
 pub const MAX_NAMED: usize = 10;
@@ -43,6 +44,8 @@ struct Tally {
     faulty: BTreeMap<Key, (ClusterId, Vec<Fault>)>,
     hosts: BTreeMap<Arc<str>, HostEntry>,
     operations: u64,
+    /// The clusters whose failure holds the offered agent back.
+    agent_holds: usize,
 }
 
 struct HostEntry {
@@ -76,6 +79,8 @@ impl Consumer for Census {
                 tally.set_cluster(&reference.key, new.as_ref().and_then(|record| record.typed::<Cluster>()).as_deref(), seen_at);
             } else if reference.resource == HOSTS {
                 tally.set_host(&reference.key.name, new.as_ref().and_then(|record| record.typed::<Host>()).as_deref(), seen_at);
+            } else if reference.resource == CONFIG_MAPS && reference.key == Key::new(SYSTEM_NAMESPACE, agent_offer::NAME) {
+                tally.agent_holds = Offer::read(new.as_ref().and_then(|record| record.typed()).as_deref()).holds().count();
             }
         }
     }
@@ -119,6 +124,8 @@ impl Tally {
         }
         let help = "Clusters that were created, suspended, resumed or deleted.";
         metrics.counter("wheelhouse_fleet_cluster_operations_total", help, &[]).add(self.operations);
+        let help = "Clusters in which the offered agent has failed. Maintenance windows do not install it until the operator approves it.";
+        metrics.gauge("wheelhouse_fleet_agent_failures", help, &[]).set(self.agent_holds as f64);
     }
 
     fn export_hosts(&self, metrics: &Metrics, now: Timestamp) {

@@ -10,7 +10,7 @@ use wheelhouse_base::{HostName, ReplicaId, Revision, Timestamp};
 use wheelhouse_kinds::fleet::Host;
 use wheelhouse_kinds::view::{Key, View};
 
-use crate::capacity::{MEMORY_PRESSURE_PERCENT, Machine};
+use crate::capacity::{MACHINE, MEMORY_PRESSURE_PERCENT, Machine};
 use crate::names::HOSTS;
 use crate::placement::Placement;
 
@@ -35,6 +35,8 @@ pub(super) struct Ledger {
 pub(super) struct Claim {
     pub hosts: Vec<HostName>,
     pub arrivals: Vec<Arrival>,
+    /// The memory that is reserved on each of the hosts.
+    pub reserved: u64,
 }
 
 /// A member that does not have its data yet.
@@ -75,6 +77,7 @@ pub(super) enum Intake {
 #[derive(Debug, Default)]
 struct Load {
     members: i64,
+    reserved: u128,
     /// When each copy began, and until when it counts.
     moves: BTreeMap<(Key, ReplicaId), (Timestamp, Timestamp)>,
     arriving_bytes: u64,
@@ -98,7 +101,9 @@ impl Ledger {
         }
         let old = self.claims.remove(key).unwrap_or_default();
         for host in &claim.hosts {
-            self.hosts.entry(host.clone()).or_default().members += 1;
+            let load = self.hosts.entry(host.clone()).or_default();
+            load.members += 1;
+            load.reserved += u128::from(claim.reserved);
         }
         let mut began = BTreeMap::new();
         for arrival in &old.arrivals {
@@ -119,6 +124,7 @@ impl Ledger {
         for host in &old.hosts {
             let load = self.hosts.entry(host.clone()).or_default();
             load.members -= 1;
+            load.reserved -= u128::from(old.reserved);
             if load.members == 0 {
                 self.hosts.remove(host);
             }
@@ -131,6 +137,13 @@ impl Ledger {
     /// The members that are ordered on a host.
     pub fn members(&self, host: &HostName) -> i64 {
         self.hosts.get(host).map_or(0, |load| load.members)
+    }
+
+    /// Whether the host's reservations, with `more` bytes, stay within half its memory. A replica needs about twice what it stores.
+    pub fn can_reserve(&self, host: &HostName, more: u64, view: &View) -> bool {
+        let machine = view.get::<Host>("", host.as_str()).and_then(|host| MACHINE.get(&host.metadata));
+        let reserved = self.hosts.get(host).map_or(0, |load| load.reserved) + u128::from(more);
+        machine.is_none_or(|machine| machine.memory_limit_bytes == 0 || reserved <= u128::from(machine.memory_limit_bytes / 2))
     }
 
     /// `copies` is false for the first members of a group.

@@ -23,6 +23,7 @@ mod limits;
 mod removal;
 mod replicas;
 mod restores;
+mod settings;
 mod status;
 mod system_size;
 mod triggers;

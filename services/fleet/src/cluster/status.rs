@@ -60,7 +60,11 @@ pub(super) fn report(subject: &Subject<'_>, decision: &Decision, cx: &Context<'_
     conditions.retain(|condition| condition.type_ != ARCHIVED || subject.has_archive());
     let volumes = super::volume_copies::reading(subject, leader.map(|leader| &**leader));
     conditions.retain(|condition| condition.type_ != conditions::VOLUMES_COPIED || volumes.is_some());
-    let optional = [degraded, quota, within_limits, super::archiving::archived(subject), volumes];
+    let not_applied = super::settings::not_applied(&subject.cluster);
+    conditions.retain(|condition| condition.type_ != super::settings::SETTINGS_APPLIED || not_applied.is_some());
+    let reservation = super::settings::reservation(&subject.cluster, decision.is_overbooked);
+    conditions.retain(|condition| condition.type_ != super::settings::MEMORY_RESERVED || reservation.is_some());
+    let optional = [degraded, quota, within_limits, super::archiving::archived(subject), volumes, not_applied, reservation];
     for reading in [placed, progressing, readiness].into_iter().chain(optional.into_iter().flatten()) {
         conditions::set(&mut conditions, reading, subject.cluster.generation(), subject.now);
     }

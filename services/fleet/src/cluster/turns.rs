@@ -50,6 +50,8 @@ pub(super) struct Decision {
     pub placement: Placement,
     /// It needs other members, and keeps the present ones until its turn.
     pub is_waiting: bool,
+    /// One of the present members' hosts has more reservations than it can keep.
+    pub is_overbooked: bool,
 }
 
 /// The voters of a cluster's group, and how many of them can serve.
@@ -95,15 +97,29 @@ pub(super) fn record(subject: &Subject<'_>, ledger: &mut Ledger) {
 pub(super) fn decide(subject: &Subject<'_>, ledger: &mut Ledger, has_turn: bool) -> Decision {
     let (key, cluster) = (subject.key(), &subject.cluster);
     if let Some(placement) = ledger.unwritten(&key, cluster.metadata.resource_version.as_ref()) {
-        return Decision { placement: placement.clone(), is_waiting: false };
+        let is_overbooked = cluster.reserved_memory() > 0 && !reservation_is_kept(cluster);
+        return Decision { placement: placement.clone(), is_waiting: false, is_overbooked };
     }
     record(subject, ledger);
     let quorum = Quorum::of(subject);
-    let best = subject.stable_placement().unwrap_or_else(|| counted_placement(subject, ledger, quorum.can_copy()));
+    let mut best = subject.stable_placement().unwrap_or_else(|| counted_placement(subject, ledger, quorum.can_copy(), None));
+    let mut is_overbooked = false;
+    if cluster.reserved_memory() > 0 {
+        let members = &cluster.spec.members;
+        let overbooked = members.iter().find(|member| !ledger.can_reserve(&member.host, 0, subject.view));
+        is_overbooked = overbooked.is_some();
+        // One replica at a time, and only if a host has room for it.
+        if let Some(member) = overbooked.filter(|_| best.members == *members && quorum.is_whole(members)) {
+            let moved = counted_placement(subject, ledger, true, Some(&member.host));
+            best = if moved.missing.is_none() { moved } else { best };
+        }
+        // No event says that another cluster's reservation has changed.
+        best.look_again = best.look_again.into_iter().chain([subject.now.plus(RECHECK)]).min();
+    }
     let unchanged = |best| Placement { members: cluster.spec.members.clone(), last_replica_id: cluster.spec.last_replica_id, ..best };
     if best.members == cluster.spec.members || founding::is_pending(subject) {
         ledger.stop_waiting(&key);
-        return Decision { placement: unchanged(best), is_waiting: false };
+        return Decision { placement: unchanged(best), is_waiting: false, is_overbooked };
     }
     let claim = claim(subject, &best.members);
     let yields = !has_turn && quorum.can_copy() && ledger.has_more_urgent(quorum.urgency());
@@ -116,11 +132,15 @@ pub(super) fn decide(subject: &Subject<'_>, ledger: &mut Ledger, has_turn: bool)
         ledger.wait(&key, quorum.urgency(), Some(blocked.host.clone()), subject.now);
         let recheck = subject.now.plus(RECHECK);
         let look_again = Some(best.look_again.map_or(recheck, |at| at.min(recheck)));
-        return Decision { placement: Placement { look_again, ..unchanged(best) }, is_waiting: true };
+        return Decision { placement: Placement { look_again, ..unchanged(best) }, is_waiting: true, is_overbooked };
     }
     ledger.record(&key, claim, subject.view, subject.now);
     ledger.note_unwritten(&key, cluster.metadata.resource_version.clone(), best.clone());
-    Decision { placement: best, is_waiting: false }
+    Decision { placement: best, is_waiting: false, is_overbooked }
+}
+
+fn reservation_is_kept(cluster: &Cluster) -> bool {
+    cluster.status.as_ref().is_some_and(|status| conditions::is_true(&status.conditions, super::settings::MEMORY_RESERVED))
 }
 
 /// Orders the members of the waiting clusters whose hosts have room. A cluster leaves the queue once the view shows them.
@@ -156,8 +176,8 @@ pub(super) fn serve_queue(view: &View, settings: &Settings, cx: &Context<'_>, le
     plan
 }
 
-/// Places by the ordered members instead of the hosts' reports.
-fn counted_placement(subject: &Subject<'_>, ledger: &Ledger, copies: bool) -> Placement {
+/// Places by the ordered members instead of the hosts' reports. The cluster's replica leaves the host `vacated`.
+fn counted_placement(subject: &Subject<'_>, ledger: &Ledger, copies: bool, vacated: Option<&HostName>) -> Placement {
     /// Ranks a host behind all others, whatever their members.
     const BEHIND: i64 = 1 << 32;
     let (mut hosts, mut has_filled) = (subject.hosts(), false);
@@ -168,6 +188,7 @@ fn counted_placement(subject: &Subject<'_>, ledger: &Ledger, copies: bool) -> Pl
             has_filled = true;
             *host = HostFacts { takes_replicas: false, may_return: false, reason: "full", ..host.clone() };
         }
+        host.evacuates |= vacated == Some(&host.name);
         let rank = match ledger.intake(&host.name, copies, subject.view, subject.now) {
             Intake::Open => 2 * members,
             Intake::Busy => 2 * members + 1,
@@ -177,7 +198,17 @@ fn counted_placement(subject: &Subject<'_>, ledger: &Ledger, copies: bool) -> Pl
         let lot = BuildHasherDefault::<DefaultHasher>::default().hash_one((&subject.id, &host.name)) as u16;
         host.load = (rank << u16::BITS) + if members >= SHUFFLE_FROM { i64::from(lot) } else { 0 };
     }
-    let mut placement = subject.place_on(&hosts);
+    let reserved = subject.cluster.reserved_memory();
+    let with_room = hosts.iter().cloned().map(|mut host| {
+        let is_member = subject.cluster.spec.members.iter().any(|member| member.host == host.name);
+        if !is_member && !ledger.can_reserve(&host.name, reserved, subject.view) {
+            (host.takes_replicas, host.may_return) = (false, false);
+        }
+        host
+    });
+    let keeping = (reserved > 0).then(|| subject.place_on(&with_room.collect::<Vec<_>>()));
+    // A replica on an overbooked host is better than none.
+    let mut placement = keeping.filter(|placement| placement.missing.is_none() || vacated.is_some()).unwrap_or_else(|| subject.place_on(&hosts));
     if has_filled && placement.missing.is_some() {
         placement.look_again = placement.look_again.into_iter().chain([subject.now.plus(RECHECK)]).min();
     }
@@ -205,6 +236,7 @@ fn claim(subject: &Subject<'_>, members: &[Member]) -> Claim {
     Claim {
         hosts: members.iter().map(|member| member.host.clone()).collect(),
         arrivals: members.iter().filter(|_| !subject.cluster.is_deleting()).filter(is_arriving).map(arrival).collect(),
+        reserved: subject.cluster.reserved_memory(),
     }
 }
 
@@ -218,6 +250,11 @@ impl Quorum {
         let is_healthy = |replica: &ControlPlaneReplica| subject.is_heard(&replica.spec.host) && !replicas::has_failed(replica);
         let healthy = group().filter(|replica| voters.contains(&replica.spec.replica_id) && is_healthy(replica)).count();
         Self { voters, healthy }
+    }
+
+    /// Whether exactly these members vote, and all are healthy.
+    fn is_whole(&self, members: &[Member]) -> bool {
+        self.healthy == members.len() && self.voters.len() == members.len() && members.iter().all(|member| self.voters.contains(&member.replica_id))
     }
 
     fn can_copy(&self) -> bool {

@@ -59,17 +59,26 @@ pub(super) fn decide(view: &View, key: &Key, now: Timestamp, since: &mut Option<
     let seen = kind.observe(view, &key.namespace, subject, now);
     let sent_at = Some(api_time(now));
     let fired = last.as_ref().map(|last| &last.spec).filter(|spec| spec.firing);
-    match (seen.finding, fired) {
-        (Finding::Present(_) | Finding::Unknown | Finding::Later(_), Some(_)) => Step::Idle,
-        (Finding::Present(message), None) => {
+    let is_news = |message: &str| fired.is_none_or(|fired| kind.is_of_setting() && (fired.message != message || fired.uid != seen.uid));
+    // A warning must come before what it warns of, and end with an extension, however short the time to live is.
+    let is_urgent = kind == Kind::ClusterExpiring && (fired.is_some() || matches!(seen.finding, Finding::Present(_)));
+    let quiet_until = if is_urgent { now } else { quiet_until };
+    match (seen.finding.clone(), fired) {
+        (Finding::Later(at), Some(fired)) if kind.is_of_setting() => {
+            let resolved = NotificationSpec { firing: false, message: "it was postponed".to_owned(), sent_at, ..fired.clone() };
+            if at < quiet_until { Step::Wait(at) } else { not_before(quiet_until, Step::Send(resolved)) }
+        }
+        (Finding::Present(message), _) if is_news(&message) => {
             let held_until = since.insert(began.unwrap_or(now)).plus(kind.hold());
             let (name, object) = (kind.name().to_owned(), kind.path(subject));
-            let spec = NotificationSpec { kind: name, object, uid: seen.uid, cluster: seen.cluster, firing: true, message, sent_at };
+            let spec = NotificationSpec { kind: name, object, uid: seen.uid.clone(), cluster: seen.cluster.clone(), firing: true, message, sent_at };
             not_before(held_until.max(quiet_until), Step::Send(spec))
         }
+        (Finding::Present(_), _) | (Finding::Unknown | Finding::Later(_), Some(_)) => Step::Idle,
         (Finding::Absent(why), Some(fired)) => {
             not_before(quiet_until, Step::Send(NotificationSpec { firing: false, message: why.to_owned(), sent_at, ..fired.clone() }))
         }
+        (Finding::Later(at), None) if at < quiet_until => Step::Wait(at),
         (_, None) if last.is_some() => not_before(quiet_until, Step::Forget),
         (Finding::Later(at), None) => Step::Wait(at),
         (Finding::Absent(_) | Finding::Unknown, None) => Step::Idle,

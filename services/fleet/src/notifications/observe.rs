@@ -4,11 +4,14 @@ use std::time::Duration;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use wheelhouse_base::Timestamp;
+use wheelhouse_kinds::fleet::cluster::settings::table::EXPIRES_AT;
 use wheelhouse_kinds::fleet::conditions::{self, ARCHIVED, DEGRADED, READY, WITHIN_LIMITS, WITHIN_QUOTA, reason};
 use wheelhouse_kinds::fleet::node_group::reason::{CLUSTER_NOT_READY, CLUSTER_UNREACHABLE};
 use wheelhouse_kinds::fleet::{ApiKey, Cluster, NodeGroup};
 use wheelhouse_kinds::time::{api_time, timestamp};
 use wheelhouse_kinds::view::{ResourceName, View};
+use wheelhouse_tenant_types::TaskState;
+use wheelhouse_tenant_types::maintenance_plan::{self, RUN};
 
 use crate::names::{API_KEYS, CLUSTERS, NODE_GROUPS};
 
@@ -21,6 +24,10 @@ const KEY_WARNING_SECONDS: i64 = 7 * 86_400;
 /// A key that lives for a day or less is meant to expire.
 const SHORT_LIFE: Duration = Duration::from_secs(86_400);
 
+/// A cluster's owner is warned when this part of its time to live is left, and at most a day ahead.
+const EXPIRY_WARNING_DIVISOR: u32 = 4;
+const MAX_EXPIRY_WARNING: Duration = Duration::from_secs(86_400);
+
 /// A type of notification that follows the state of an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
@@ -31,6 +38,9 @@ pub(super) enum Kind {
     VolumeCopyBehind,
     NodeGroupBlocked,
     KeyExpiring,
+    ClusterExpiring,
+    UpgradeDue,
+    MaintenanceFailed,
 }
 
 /// What an object says about one problem.
@@ -55,7 +65,7 @@ pub(super) struct Observation {
 }
 
 impl Kind {
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 10] = [
         Self::ClusterDown,
         Self::NoSpareReplica,
         Self::NearLimit,
@@ -63,6 +73,9 @@ impl Kind {
         Self::VolumeCopyBehind,
         Self::NodeGroupBlocked,
         Self::KeyExpiring,
+        Self::ClusterExpiring,
+        Self::UpgradeDue,
+        Self::MaintenanceFailed,
     ];
 
     pub fn name(self) -> &'static str {
@@ -74,6 +87,9 @@ impl Kind {
             Self::VolumeCopyBehind => "VolumeCopyBehind",
             Self::NodeGroupBlocked => "NodeGroupBlocked",
             Self::KeyExpiring => "KeyExpiring",
+            Self::ClusterExpiring => "ClusterExpiring",
+            Self::UpgradeDue => maintenance_plan::UPGRADE_DUE,
+            Self::MaintenanceFailed => "MaintenanceFailed",
         }
     }
 
@@ -102,7 +118,12 @@ impl Kind {
 
     /// How long the problem must last before it fires.
     pub fn hold(self) -> Duration {
-        if self == Self::KeyExpiring { Duration::ZERO } else { HOLD }
+        if self == Self::KeyExpiring || self.is_of_setting() { Duration::ZERO } else { HOLD }
+    }
+
+    /// Whether it tells of something that a setting makes the service do. It is sent again when its message changes.
+    pub fn is_of_setting(self) -> bool {
+        matches!(self, Self::ClusterExpiring | Self::UpgradeDue | Self::MaintenanceFailed)
     }
 
     pub fn observe(self, view: &View, namespace: &str, subject: &str, now: Timestamp) -> Observation {
@@ -118,9 +139,42 @@ impl Kind {
                 None => gone("the node group was deleted"),
             },
             _ => match view.get::<Cluster>(namespace, subject) {
+                Some(cluster) if self.is_of_setting() => seen(self.of_settings(&cluster, now), cluster.uid(), subject),
                 Some(cluster) => seen(self.of_cluster(&cluster), cluster.uid(), subject),
                 None => gone("the cluster was deleted"),
             },
+        }
+    }
+
+    fn of_settings(self, cluster: &Cluster, now: Timestamp) -> Finding {
+        let from = |at: Timestamp, message: String| if now < at { Finding::Later(at) } else { Finding::Present(message) };
+        let name = cluster.name();
+        match self {
+            _ if cluster.is_deleting() => Finding::Absent("the cluster was deleted"),
+            Self::ClusterExpiring => {
+                let Some(expires) = cluster.expires_at().filter(|_| !cluster.spec.deletion_protection) else {
+                    return Finding::Absent("the cluster no longer expires");
+                };
+                let author = cluster.author_of(&EXPIRES_AT.setting).map(|author| Timestamp::from_secs(author.at));
+                let set_at = author.or(cluster.metadata.creation_timestamp.as_ref().map(timestamp)).unwrap_or(now);
+                let warning = (expires.since(set_at) / EXPIRY_WARNING_DIVISOR).min(MAX_EXPIRY_WARNING);
+                let remedy = format!("`wheelhouse cluster extend {name} --ttl DURATION` keeps it");
+                let message = format!("cluster {name} expires at {}, and is then deleted with all its volumes; {remedy}", api_time(expires).0);
+                from(Timestamp::from_secs(expires.as_secs().saturating_sub_unsigned(warning.as_secs())), message)
+            }
+            Self::UpgradeDue => match maintenance_plan::announcement(cluster) {
+                Some(announcement) => from(announcement.at, announcement.message),
+                None => Finding::Absent("the cluster was upgraded, or no longer upgrades by itself"),
+            },
+            _ => {
+                let tasks = RUN.get(&cluster.metadata).unwrap_or_default().tasks;
+                match tasks.iter().find(|task| task.state == TaskState::Failed) {
+                    _ if tasks.is_empty() || maintenance_plan::chosen(cluster).is_empty() => Finding::Absent("maintenance is turned off"),
+                    Some(task) => Finding::Present(format!("the maintenance window of cluster {name} failed: {}", task.message)),
+                    None if tasks.iter().any(|task| matches!(task.state, TaskState::Running | TaskState::Waiting)) => Finding::Unknown,
+                    None => Finding::Absent("the last maintenance window had no failure"),
+                }
+            }
         }
     }
 

@@ -197,3 +197,27 @@ fn record_of_an_operators_access_is_deleted_after_ten_minutes() {
     world.put(NOTIFICATIONS, "Notification", Key::new(NAMESPACE, "operatoraccess.shop"), &spec, &Value::Null);
     assert_eq!([1, 600].map(|second| world.step("operatoraccess.shop", second)), ["wait until 600", "forget"]);
 }
+
+#[test]
+fn expiry_is_announced_in_its_last_quarter_and_again_after_an_extension() {
+    let mut world = World::new();
+    let notification = Key::new(NAMESPACE, "clusterexpiring.pr");
+    let mut sent_at = |expires: i64, second: i64| {
+        let fields = json!({"expiresAt": api_time(Timestamp::from_secs(expires))});
+        let mut cluster = wheelhouse_kinds::fleet::cluster::settings::merge_patch(&fields);
+        let metadata = json!({"name": "pr", "namespace": NAMESPACE, "creationTimestamp": api_time(Timestamp::default())});
+        wheelhouse_meta::patch::merge_value(&mut cluster, json!({"apiVersion": API_VERSION, "kind": "Cluster", "metadata": metadata}));
+        crate::testing::put(&mut world.view, CLUSTERS, &cluster);
+        match decide(&world.view, &notification, Timestamp::from_secs(second), &mut None) {
+            Step::Send(spec) => {
+                world.put(NOTIFICATIONS, "Notification", notification.clone(), &json!(spec), &Value::Null);
+                json!(spec.firing)
+            }
+            Step::Wait(at) => json!(at.as_secs()),
+            other => json!(format!("{other:?}")),
+        }
+    };
+    assert_eq!(json!([sent_at(400, 0), sent_at(400, 300), sent_at(400, 310)]), json!([300, true, "Idle"]));
+    assert_eq!(json!([320, 330, 600].map(|second| sent_at(800, second))), json!([false, 600, true]), "the quiet time holds nothing back");
+    assert_eq!(json!([sent_at(8 * DAY, 700), sent_at(8 * DAY, 710)]), json!([false, 1300]));
+}

@@ -22,5 +22,6 @@ pub async fn init(flags: &Init, location: &str, key_file: &Path) -> anyhow::Resu
         directory.write_text(REHEARSAL_MARKER, "")?;
         println!("{REHEARSAL_NOTICE}");
     }
-    init::create(&directory, &host, &prepared.bundle, prepared.operator_key, &prepared.system)
+    init::create(&directory, &host, &prepared.bundle, prepared.operator_key.clone(), &prepared.system)?;
+    prepared.take_bucket().await
 }

@@ -113,6 +113,17 @@ impl Sink for Host {
 }
 
 #[async_trait]
+impl wheelhouse_fleet::unattended::Service for Host {
+    async fn record(&self, account: &str, entry: wheelhouse_access::audit::Entry) -> Result<(), String> {
+        self.audit.record_in_account(account, &entry).await
+    }
+
+    fn has_right_clock(&self) -> bool {
+        self.vitals.borrow().clock_ahead_minutes.is_none()
+    }
+}
+
+#[async_trait]
 impl Peers for PeerCalls {
     async fn call(&self, host: &HostName, path: &'static str, cluster: &ClusterId, body: Bytes, timeout: Duration) -> Result<Bytes, CallError> {
         PeerCalls::call(self, host, path, cluster, body, timeout).await

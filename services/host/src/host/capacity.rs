@@ -32,16 +32,20 @@ impl Gauge {
         let before = std::mem::replace(self, Self::start());
         let millicores = self.cpu_time.saturating_sub(before.cpu_time).as_micros() / (self.at - before.at).as_millis().max(1);
         let (disk_bytes, disk_free_bytes) = host.groups.disk().space().map_or((0, 0), |space| (space.total, space.free));
+        let (reserved, unused) = reservations(host);
+        host.memory.set_unused_reservations(unused);
         Machine {
             incarnation: incarnation.to_owned(),
             version: telemetry::version().to_owned(),
             memory_bytes: measure::resident(),
             memory_limit_bytes: host.memory.limit(),
-            memory_expected_bytes: expected_bytes(host),
+            memory_expected_bytes: expected_bytes(host).saturating_add(unused),
+            memory_reserved_bytes: reserved,
             disk_bytes,
             disk_free_bytes,
             cpu_millicores: u64::try_from(millicores).unwrap_or(0),
             cpus: std::thread::available_parallelism().map_or(1, |cpus| cpus.get() as u64),
+            agents: None,
         }
     }
 }
@@ -51,6 +55,16 @@ fn expected_bytes(host: &Host) -> u64 {
     let tenants = host.running().into_values().filter(|replica| !replica.id.cluster.is_system());
     let loaded = tenants.map(|replica| replica.store.snapshot_if_loaded().map_or(0, |state| state.memory().live));
     loaded.map(|bytes| SMALL_CLUSTER_BYTES.saturating_sub(bytes) * (REPLICA_BYTES / SMALL_CLUSTER_BYTES)).sum()
+}
+
+/// The sum of the replicas' reservations, and the part of it that they do not use.
+fn reservations(host: &Host) -> (u64, u64) {
+    let reserved = host.running().into_values().filter(|replica| replica.store.reserved_memory() > 0);
+    reserved.fold((0, 0), |(all, unused): (u64, u64), replica| {
+        let bytes = replica.store.reserved_memory();
+        let used = replica.store.snapshot_if_loaded().map_or(0, |_| replica.resting_bytes());
+        (all.saturating_add(bytes), unused.saturating_add(bytes.saturating_sub(used)))
+    })
 }
 
 pub(crate) fn measure_syncs(disk: &HostDisk, metrics: &Metrics) {

@@ -149,8 +149,13 @@ impl Bucket {
         match self.owner().await? {
             Some(owner) if owner == service => Ok(()),
             Some(_) => Err(ArchiveError::ForeignBucket),
-            None => self.objects.put(&format!("{ROOT}/service"), format!("{service}\n").into()).await,
+            None => self.transfer_to(service).await,
         }
+    }
+
+    /// Marks the bucket as `service`'s, also if it is another one's.
+    pub async fn transfer_to(&self, service: &str) -> Result<(), ArchiveError> {
+        self.objects.put(&format!("{ROOT}/service"), format!("{service}\n").into()).await
     }
 
     /// The service that has claimed the bucket.

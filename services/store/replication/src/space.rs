@@ -38,12 +38,15 @@ pub struct Quota {
     bytes: AtomicU64,
     /// The history that a small cluster keeps.
     pub history_bytes: AtomicU64,
+    /// The bytes that a host's memory ceiling does not count.
+    pub reserved_bytes: AtomicU64,
     overdraft: Overdraft,
 }
 
 impl Quota {
     pub fn unlimited() -> Self {
-        Self { bytes: AtomicU64::new(u64::MAX), history_bytes: AtomicU64::new(crate::trim::HISTORY_BYTES), overdraft: Overdraft::default() }
+        let history_bytes = AtomicU64::new(crate::trim::HISTORY_BYTES);
+        Self { bytes: AtomicU64::new(u64::MAX), history_bytes, reserved_bytes: AtomicU64::new(0), overdraft: Overdraft::default() }
     }
 
     pub fn set(&self, bytes: u64) {
@@ -91,16 +94,18 @@ impl Group {
         self.members().iter().filter(|member| at_quota || self.pressure_of(member) != DiskPressure::None).map(|member| member.replica).collect()
     }
 
-    /// The lowest ceiling of the members' hosts. It does not apply to the system cluster, which the fleet must write to when it moves replicas.
+    /// The lowest ceiling of the members' hosts, plus the reservation. It does not apply to the system cluster, which the fleet must write to when it moves replicas.
     pub fn memory_ceiling(&self) -> u64 {
         if self.id.cluster.is_system() {
             return u64::MAX;
         }
         let own = self.peers.memory_ceiling.load(Ordering::Relaxed);
-        if !self.peers.any_memory_ceiling.load(Ordering::Relaxed) {
-            return own;
-        }
-        self.members().iter().filter_map(|member| self.peers.advert(&member.host)).map(|advert| advert.memory_ceiling).fold(own, u64::min)
+        let lowest = if self.peers.any_memory_ceiling.load(Ordering::Relaxed) {
+            self.members().iter().filter_map(|member| self.peers.advert(&member.host)).map(|advert| advert.memory_ceiling).fold(own, u64::min)
+        } else {
+            own
+        };
+        lowest.saturating_add(self.quota.reserved_bytes.load(Ordering::Relaxed))
     }
 
     fn follower_pressure(&self) -> DiskPressure {

@@ -146,6 +146,16 @@ impl ReplicatedStore {
         self.group.quota.set(bytes);
     }
 
+    /// Raises the ceiling of a host that is short of memory by this many bytes.
+    pub fn set_reserved_memory(&self, bytes: u64) {
+        self.group.quota.reserved_bytes.store(bytes, std::sync::atomic::Ordering::Relaxed);
+    }
+
+    /// The last value of [`Self::set_reserved_memory`].
+    pub fn reserved_memory(&self) -> u64 {
+        self.group.quota.reserved_bytes.load(std::sync::atomic::Ordering::Relaxed)
+    }
+
     /// The quota in bytes, if there is one.
     pub fn quota(&self) -> Option<u64> {
         Some(self.group.quota.get()).filter(|bytes| *bytes != u64::MAX)

@@ -9,10 +9,11 @@ use wheelhouse_kinds::fleet::cluster::backup::Origin;
 use wheelhouse_kinds::fleet::cluster::settings::table::ADDITIONAL_POD_CIDRS;
 use wheelhouse_kinds::fleet::{Cluster, Role};
 pub use wheelhouse_tenant_types::CloneSource as Source;
+use wheelhouse_tenant_types::ShownCluster;
 
 use super::{past_moment, require_archive, require_not_deleting, require_on_both};
 use crate::auth::Caller;
-use crate::clusters::{self, Create, Extras, PublicCluster, allowed_addresses, cluster_settings, find, issuer, public};
+use crate::clusters::{self, Create, Extras, allowed_addresses, cluster_settings, find, issuer, shown};
 use crate::hosts::require_new_hosts;
 use crate::idempotency::Idempotency;
 use crate::problem::Problem;
@@ -52,7 +53,8 @@ pub(crate) async fn make(
     require_archive(app, caller, &source).await?;
     let mut fields = Cluster { spec, ..source.cloned_at(at) }.fields();
     wheelhouse_meta::patch::merge_value(&mut fields, settings);
-    cluster_settings::require_support(app, &fields).await?;
+    crate::hosts::require_settings(app, &fields).await?;
+    clusters::expiry::add_to_new(app, caller, &mut fields, extras.ttl_seconds).await?;
     clusters::submit(caller, &request.name, fields, idempotency).await
 }
 
@@ -104,8 +106,8 @@ pub async fn lift_hold(caller: &Caller, name: &str) -> Result<Cluster, Problem> 
 }
 
 /// `POST /v1/clusters/{name}/release`
-pub async fn release(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<Json<PublicCluster>, Problem> {
-    Ok(Json(public(&app, &lift_hold(&caller, &name).await?)))
+pub async fn release(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<Json<ShownCluster>, Problem> {
+    Ok(Json(shown(&app, &lift_hold(&caller, &name).await?)))
 }
 
 #[cfg(test)]

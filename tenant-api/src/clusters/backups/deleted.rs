@@ -21,7 +21,7 @@ use wheelhouse_tenant_types::UndeleteRequest;
 
 use super::{claim, require_on_both};
 use crate::auth::Caller;
-use crate::clusters::{self, Accepted, public};
+use crate::clusters::{self, Accepted, shown};
 use crate::idempotency::{Idempotency, reused};
 use crate::pages::{Items, OptionalPage, Page, Sent};
 use crate::problem::Problem;
@@ -62,13 +62,13 @@ fn newest_first(deleted: &[DeletedCluster], page: Option<&Page>) -> Result<Items
         None => Items { items: sorted, next: None },
     };
     let time = |at: Timestamp| Moment::Time(Timestamp::from_secs(at.as_secs())).to_string();
-    let shown = items.into_iter().map(|(_, deleted)| PublicDeleted {
+    let listed = items.into_iter().map(|(_, deleted)| PublicDeleted {
         name: deleted.name.clone(),
         id: deleted.id.to_string(),
         deleted_at: time(deleted.deleted_at),
         expires_at: time(deleted.expires_at()),
     });
-    Ok(Items { items: shown.collect(), next })
+    Ok(Items { items: listed.collect(), next })
 }
 
 /// The address list of the last deleted cluster of this name. Empty if there is no record of one.
@@ -87,7 +87,7 @@ pub async fn list(State(app): State<App>, caller: Caller, Query(query): Query<Op
 pub async fn undelete(State(app): State<App>, caller: Caller, Path(id): Path<String>, headers: HeaderMap, sent: Sent<UndeleteRequest>) -> Accepted {
     let request = sent.read()?;
     let cluster = bring_back(&app, &caller, &id, request.name.as_deref(), &Idempotency::of_request(&headers, &sent.bytes)?).await?;
-    Ok((StatusCode::ACCEPTED, Json(public(&app, &cluster))))
+    Ok((StatusCode::ACCEPTED, Json(shown(&app, &cluster))))
 }
 
 /// Creates a Cluster with the deleted one's id and keys. `name` defaults to the old name.
@@ -109,8 +109,9 @@ pub async fn bring_back(app: &App, caller: &Caller, id: &str, name: Option<&str>
     }
     crate::versions::require_offered(app, &deleted.spec.version).await?;
     let settings = record.map(|record| ClusterSettings::annotated(&record.metadata)).unwrap_or_default();
-    let fields = deleted.undeleted(&caller.namespace(), name).with_settings(&settings).fields();
-    crate::clusters::cluster_settings::require_support(app, &fields).await?;
+    let mut fields = deleted.undeleted(&caller.namespace(), name).with_settings(&settings).fields();
+    clusters::expiry::add_maximum(app, caller, &mut fields).await?;
+    crate::hosts::require_settings(app, &fields).await?;
     claim::acquire(app, caller, &id, name).await?;
     let created = create(caller, &deleted, name, fields, idempotency).await;
     // After a timeout the Cluster may still appear.

@@ -19,10 +19,12 @@ fn settings_are_changed_by_name_and_carried() {
     assert_eq!(tenant.run(&["cluster", "settings", "shop", "deletionProtection="]).code, 2);
     assert_eq!(settings("shop"), examples(|_| false));
 
-    for setting in Setting::all_public() {
+    // A protected cluster cannot expire.
+    let is_set = |setting: &Setting| setting.name != "expiresAt";
+    for setting in Setting::all_public().filter(|setting| is_set(setting)) {
         tenant.run(&["cluster", "settings", "shop", &format!("{}={}", setting.name, setting.example)]).ok();
     }
-    assert_eq!(settings("shop"), examples(|_| true));
+    assert_eq!(settings("shop"), examples(is_set));
     the_parameters_take_effect(&tenant.kubectl("shop"));
     until("the cluster is archived", SOON, || run(tenant, "cluster backups shop")["spans"].get(0).map(drop));
     run(tenant, "cluster create copy --from shop --wait");

@@ -22,6 +22,7 @@ mod operations;
 mod plan;
 mod sickness;
 mod stopped;
+mod unattended;
 mod watcher;
 mod world;
 

@@ -137,6 +137,9 @@ impl World {
             Operation::Undo => self.undo(step, index),
             Operation::RecoverFromLaggingCopy => self.recover_from_lagging_copy(step),
             Operation::MoveArchive => self.move_archive(step),
+            Operation::Extend => self.extend(step, index),
+            Operation::Expire => self.expire(step, index),
+            Operation::Maintain => self.maintain(step, index),
         }
         self.check(step.pick);
         if step.failure == Failure::BootWithWrongClock {

@@ -59,6 +59,12 @@ pub enum Operation {
     /// From a copy of the bucket that lacks the last writes and events.
     RecoverFromLaggingCopy,
     MoveArchive,
+    /// The cluster gets an hour to live, which no later step may shorten.
+    Extend,
+    /// It expires during the failure, and is then undeleted.
+    Expire,
+    /// A maintenance window opens, and upgrades a node's agent.
+    Maintain,
 }
 
 /// Each stays within what docs/operator/recovery.md promises to survive: hosts may stop, but only one disk is lost.
@@ -140,6 +146,12 @@ const FIRST_SEED_WITH_SICKNESS: u64 = 3000;
 /// Each is listed twenty times, so that they are about two thirds of the draws.
 const SICK_FAILURES: [Failure; 2] = [Failure::HungDisk, Failure::SlowLink];
 
+/// Seeds from this one on also draw [`UNATTENDED_OPERATIONS`], and mostly the other failures again.
+const FIRST_SEED_WITH_UNATTENDED: u64 = 4000;
+
+/// Listed so often that they are about two thirds of the draws.
+const UNATTENDED_OPERATIONS: [(Operation, usize); 3] = [(Operation::Extend, 20), (Operation::Expire, 50), (Operation::Maintain, 50)];
+
 const FAILURES: [Failure; 15] = {
     use Failure::*;
     [
@@ -174,7 +186,11 @@ pub fn draw(seed: u64, length: usize) -> Vec<Step> {
         let operation = *[Operation::LeaveSuspended, Operation::LeaveDeleted].choose(&mut rng).unwrap();
         first = Some(Step { operation, failure: Failure::None, pick: 0 });
     }
-    if seed >= FIRST_SEED_WITH_SICKNESS {
+    if seed >= FIRST_SEED_WITH_UNATTENDED {
+        operations.extend(UNATTENDED_OPERATIONS.into_iter().flat_map(|(operation, weight)| std::iter::repeat_n(operation, weight)));
+        failures.extend(SICK_FAILURES.into_iter().chain([Failure::KillFirstHost; 4]));
+        first = Some(Step { operation: Operation::Extend, failure: Failure::None, pick: 0 });
+    } else if seed >= FIRST_SEED_WITH_SICKNESS {
         failures.extend(SICK_FAILURES.repeat(20));
     }
     let mut step =
@@ -186,7 +202,8 @@ impl Step {
     /// An emptied bucket loses the past that these operations read.
     fn is_survivable(&self) -> bool {
         use Operation::*;
-        self.failure != Failure::BucketEmptied || !matches!(self.operation, Suspend | Delete | Clone | Restore | RestoreObjects | LeaveDeleted | Undo)
+        self.failure != Failure::BucketEmptied
+            || !matches!(self.operation, Suspend | Delete | Clone | Restore | RestoreObjects | LeaveDeleted | Undo | Expire)
     }
 }
 

@@ -44,6 +44,8 @@ pub struct World {
     pub runtime: Runtime,
     /// Clusters that were ever created.
     pub created: usize,
+    /// Maintenance windows that were ever set.
+    pub windows: u64,
     /// When the last failure ended.
     pub healed: Timestamp,
     /// From when to when a host's clock was wrong.
@@ -76,7 +78,9 @@ pub struct Cluster {
 impl World {
     pub fn start() -> Self {
         let trail = Trail::start();
-        let environment = vec![("WHEELHOUSE_HEARTBEAT_SECONDS", "2".to_owned()), trail.allowance()];
+        // The node of `Maintain` sends no heartbeats.
+        let timers = [("WHEELHOUSE_HEARTBEAT_SECONDS", "2".to_owned()), ("WHEELHOUSE_NODE_GRACE_SECONDS", "3600".to_owned())];
+        let environment = timers.into_iter().chain([trail.allowance()]).collect();
         // Failures must meet changes and events that are not uploaded yet.
         let service = Service::start_with(Options { environment, default_timers: true, ..Options::default() });
         let tenants = ["first", "second"].map(|name| service.tenant(name));
@@ -90,6 +94,7 @@ impl World {
             tenants,
             runtime: Runtime::new().unwrap(),
             created: 0,
+            windows: 0,
             healed: Timestamp::default(),
             wrong_clocks: Vec::new(),
             hanging_bucket: None,

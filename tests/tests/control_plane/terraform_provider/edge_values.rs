@@ -21,8 +21,9 @@ fn subjects() -> [(&'static str, &'static str, Value); 9] {
     let cluster = json!({
         "name": UNIQUE, "replicas": 3, "version": "v1.36", "network": network, "kubeconfig_ttl": "1h", "timeouts": timeouts,
         "from": null, "held": false, "deletion_protection": false, "additional_pod_cidrs": ["10.40.0.0/16"], "suspended": false,
-        "public_issuer": false, "allowed_addresses": ["127.0.0.0/8"], "settings": {},
+        "public_issuer": false, "allowed_addresses": ["127.0.0.0/8"], "settings": {}, "ttl": "1h",
     });
+    let key = json!({"description": "d", "role": "viewer", "clusters": ["a-*"], "ttl": "1h", "max_cluster_ttl": "1h"});
     let token = json!({"cluster": "base", "ttl": "1h", "description": "d"});
     let group = json!({
         "cluster": "base", "name": UNIQUE, "machines": "ec2", "instance_types": ["m7g.large"], "subnets": ["subnet-1"], "image": "ami-1",
@@ -34,7 +35,7 @@ fn subjects() -> [(&'static str, &'static str, Value); 9] {
         ("resource", "wheelhouse_cluster", cluster),
         ("resource", "wheelhouse_node_group", group),
         ("resource", "wheelhouse_node_token", token.clone()),
-        ("resource", "wheelhouse_api_key", json!({"description": "d", "role": "viewer", "clusters": ["a-*"], "ttl": "1h"})),
+        ("resource", "wheelhouse_api_key", key),
         ("data", "wheelhouse_cluster", json!({"name": "base"})),
         ("data", "wheelhouse_cluster_backups", json!({"cluster": "base"})),
         ("data", "wheelhouse_join_script", json!({"cluster": "base", "token": "a.b", "flags": ["--always-tunnel"]})),

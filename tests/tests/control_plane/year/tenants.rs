@@ -27,9 +27,14 @@ const CREATIONS_AT_ONCE: usize = 4;
 /// The clusters that stay, and whether each is large. An account may have five.
 const STANDING: [(&str, bool); 5] = [("large-1", true), ("large-2", true), ("large-3", true), ("small-1", false), ("small-2", false)];
 
+/// A cluster's first time to live outlasts any fault. Once its job is done, it gets the shortest.
+const FIRST_TTL_SECONDS: u64 = 3600;
+const LAST_TTL_SECONDS: u64 = 60;
+
 pub struct Tenants {
     /// The tenant API's URL and CA, as in a kubeconfig.
     server: Value,
+    expires: bool,
     pub failures: Failures,
     /// The IDs of the deleted clusters and accounts.
     pub deleted: Mutex<Vec<String>>,
@@ -38,11 +43,13 @@ pub struct Tenants {
 }
 
 impl Tenants {
-    pub fn of(service: &Service) -> Self {
+    /// With `expires`, clusters end by their time to live instead of a deletion.
+    pub fn of(service: &Service, expires: bool) -> Self {
         let config: Value = serde_json::from_slice(&std::fs::read(service.visitor("year").config().join("wheelhouse/config.json")).unwrap()).unwrap();
         let ca = config["profiles"][config["current"].as_str().unwrap()]["ca"].as_str().unwrap();
         let server = json!({"server": service.api_url(), "certificate-authority-data": STANDARD.encode(ca)});
-        Self { server, failures: Failures::default(), deleted: Mutex::default(), creations: Semaphore::new(CREATIONS_AT_ONCE), created: 0.into() }
+        let creations = Semaphore::new(CREATIONS_AT_ONCE);
+        Self { server, expires, failures: Failures::default(), deleted: Mutex::default(), creations, created: 0.into() }
     }
 
     /// The clusters that `churn` has created and used so far.
@@ -53,7 +60,7 @@ impl Tenants {
     pub async fn create_standing(&self, large: Contents) -> Vec<Arc<Standing>> {
         let (_, account) = self.sign_up("standing").await;
         let create = async |(name, is_large)| {
-            let (_, mut caller) = self.create_cluster(&account, name).await;
+            let (_, mut caller) = self.create_cluster(&account, name, None).await;
             caller.is_large = is_large;
             Arc::new(Standing::fill(caller, if is_large { large } else { Contents::SMALL }).await)
         };
@@ -73,17 +80,24 @@ impl Tenants {
         drop(turn);
         for left in (0..clusters).rev() {
             schedule.lock().await.tick().await;
+            // A pipeline uses the same names again. While some clusters wait for their expiry, it uses its whole quota.
+            let name = if self.expires { format!("ci-{}", left % STANDING.len()) } else { "ci".to_owned() };
+            let path = format!("/v1/clusters/{name}");
+            if self.expires {
+                account.follow(&path, "expired", Value::is_null).await;
+            }
             let turn = self.creations.acquire().await;
-            // A pipeline uses the same name each time.
-            let (id, cluster) = self.create_cluster(&account, "ci").await;
+            let (id, cluster) = self.create_cluster(&account, &name, Some(FIRST_TTL_SECONDS)).await;
             deploy(&cluster).await;
             drop((cluster, turn));
             self.created.fetch_add(1, Ordering::Relaxed);
             self.deleted.lock().push(id);
             // The last one goes with its account.
-            if left > 0 {
-                account.call(Method::DELETE, "/v1/clusters/ci", &Value::Null, Some(404)).await;
-                account.follow("/v1/clusters/ci", "deleted", Value::is_null).await;
+            if left > 0 && self.expires {
+                account.call(Method::POST, &format!("{path}/extend"), &json!({"ttlSeconds": LAST_TTL_SECONDS}), None).await;
+            } else if left > 0 {
+                account.call(Method::DELETE, &path, &Value::Null, Some(404)).await;
+                account.follow(&path, "deleted", Value::is_null).await;
             }
         }
         account.call(Method::DELETE, "/v1/tenants/me", &Value::Null, Some(401)).await;
@@ -96,9 +110,9 @@ impl Tenants {
         (text(&account["id"]), self.api(name, &text(&account["apiKey"]["key"])))
     }
 
-    async fn create_cluster(&self, account: &Caller, name: &str) -> (String, Caller) {
+    async fn create_cluster(&self, account: &Caller, name: &str, ttl_seconds: Option<u64>) -> (String, Caller) {
         let path = format!("/v1/clusters/{name}");
-        account.create("/v1/clusters", &json!({"name": name})).await;
+        account.create("/v1/clusters", &json!({"name": name, "ttlSeconds": ttl_seconds})).await;
         let id = text(&account.follow(&path, "ready", |cluster| cluster["state"] == "Ready").await["id"]);
         let credential = account.call(Method::POST, &format!("{path}/kubeconfigs"), &json!({}), None).await;
         let cluster = Caller::new(&format!("{name} ({id})"), &text(&credential["kubeconfig"]), &self.failures);

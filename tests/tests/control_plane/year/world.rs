@@ -67,7 +67,7 @@ impl World {
         linked.run();
         until_ready(&service, HOSTS[3]);
 
-        let (runtime, tenants) = (Runtime::new().unwrap(), Arc::new(Tenants::of(&service)));
+        let (runtime, tenants) = (Runtime::new().unwrap(), Arc::new(Tenants::of(&service, size.is_full)));
         let standing = runtime.block_on(tenants.create_standing(size.large));
         Self {
             work: JoinSet::new(),

@@ -18,6 +18,7 @@ mod settings;
 mod shutdown;
 mod storage;
 mod supervision;
+mod unattended;
 mod versions;
 mod volume_copies;
 mod volume_undo;

@@ -3,7 +3,7 @@
 mod columns;
 mod schedule;
 mod validate;
-mod zone;
+pub(crate) mod zone;
 
 pub mod reconcile;
 

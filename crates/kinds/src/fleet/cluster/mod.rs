@@ -15,6 +15,7 @@ pub mod pod_ranges;
 pub mod public_issuer;
 mod quota;
 pub mod settings;
+pub mod unattended;
 pub mod upgrade;
 mod validate;
 
@@ -273,6 +274,7 @@ impl TypedKind for ClusterKind {
         let mut verdict = validate::create(object);
         upgrade::validate(object, None, cx.now, &mut verdict);
         settings::validate(object, None, &mut verdict);
+        unattended::validate(object, None, cx.now, &mut verdict);
         verdict
     }
 
@@ -286,6 +288,7 @@ impl TypedKind for ClusterKind {
         let mut verdict = validate::update(new, old);
         upgrade::validate(new, Some(old), cx.now, &mut verdict);
         settings::validate(new, Some(old), &mut verdict);
+        unattended::validate(new, Some(old), cx.now, &mut verdict);
         verdict
     }
 

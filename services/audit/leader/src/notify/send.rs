@@ -33,7 +33,14 @@ impl Sink for HostAudit {
         if !cluster.is_empty() {
             entry = entry.annotated(annotation::CLUSTER, cluster.as_str());
         }
-        append_to_account(self, account, &entry).await.map_err(|error| error.to_string())
+        self.record_in_account(account, &entry).await
+    }
+}
+
+impl HostAudit {
+    /// Returns once the event is durable in the account's log.
+    pub async fn record_in_account(&self, account: &str, entry: &Entry) -> Result<(), String> {
+        append_to_account(self, account, entry).await.map_err(|error| error.to_string())
     }
 }
 

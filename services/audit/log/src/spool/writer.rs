@@ -48,7 +48,8 @@ impl Shared {
         }
         state.marker = marker;
         if marker.is_some() {
-            state.push(Record::Loss(Cause::Crash, Times { earliest: latest.min(now), latest: now }));
+            // If the clock has gone back, either time may be the wrong one.
+            state.push(Record::Loss(Cause::Crash, Times { earliest: latest.min(now), latest: latest.max(now) }));
         }
         Ok(())
     }

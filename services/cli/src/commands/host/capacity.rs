@@ -7,7 +7,7 @@ use wheelhouse_kinds::fleet::Host;
 use crate::output::{Column, text};
 
 pub(super) const COLUMNS: [Column; 5] = [
-    ("MEMORY", |host| cell(host, |m| format!("{}/{}", size(m.memory_bytes), size(m.memory_limit_bytes)))),
+    ("MEMORY", |host| cell(host, |m| format!("{}/{}{}", size(m.memory_bytes), size(m.memory_limit_bytes), reserved(&m)))),
     ("DISK", |host| cell(host, |m| format!("{}/{}", size(m.disk_bytes.saturating_sub(m.disk_free_bytes)), size(m.disk_bytes)))),
     ("CPU", |host| cell(host, |m| format!("{:.2}/{}", m.cpu_millicores as f64 / 1000.0, m.cpus))),
     ("ROOM", |host| text(host, "room")),
@@ -29,6 +29,10 @@ pub(super) fn add(items: &mut [Value]) -> u64 {
 /// Empty for a host whose build does not report its machine.
 fn cell(host: &Value, show: impl Fn(Machine) -> String) -> String {
     serde_json::from_value(host["machine"].clone()).map(show).unwrap_or_default()
+}
+
+fn reserved(machine: &Machine) -> String {
+    if machine.memory_reserved_bytes == 0 { String::new() } else { format!(" ({} reserved)", size(machine.memory_reserved_bytes)) }
 }
 
 fn size(bytes: u64) -> String {

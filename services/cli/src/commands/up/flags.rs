@@ -72,6 +72,9 @@ pub struct Up {
     /// With --recover: replace the service, although both the archive's location and the endpoint differ from the service's.
     #[arg(long, requires = "recover", conflicts_with = "rehearse")]
     pub take_over: bool,
+    /// With --recover: give the service a new CA and operator key, which locks all old hosts out.
+    #[arg(long, requires = "recover")]
+    pub new_ca: bool,
 }
 
 impl Up {

@@ -237,6 +237,7 @@ impl Layout {
                 arguments.extend(["--recover".to_owned(), archive.location, "--key".to_owned(), archive.key_file.display().to_string()]);
                 arguments.extend(self.up.rehearse.then(|| "--rehearse".to_owned()));
                 arguments.extend(self.up.take_over.then(|| "--take-over".to_owned()));
+                arguments.extend(self.up.new_ca.then(|| "--new-ca".to_owned()));
             }
             Some(archive) if archive.is_in_use() => {
                 let advice = "pass --recover to rebuild that service, or move the folder away to start a new one";
@@ -247,7 +248,11 @@ impl Layout {
         print!("{}", self.host_tool(arguments).await?);
         let (from, to) = (self.operator_kubeconfig(), self.system_kubeconfig());
         let text = std::fs::read_to_string(&from).map_err(|error| CliError::file(&from, error))?;
-        write_private(&to, &text)
+        write_private(&to, &text)?;
+        if self.up.new_ca {
+            println!("The service has a new CA and operator key. Old hosts and old copies of {} no longer work.", to.display());
+        }
+        Ok(())
     }
 
     /// Tries a location that the operator chose. A bucket that is away is only a warning, because it must not keep the service down.

@@ -12,7 +12,8 @@ use std::time::Duration;
 
 use serde::Serialize;
 use wheelhouse_tenant_api::draw::Draw;
-use wheelhouse_tenant_client::types::{CloneSource, Cluster, ClusterRequest, Finding, Severity, UpgradeRequest, UpgradeResult};
+use wheelhouse_tenant_client::ApiError;
+use wheelhouse_tenant_client::types::{CloneSource, Cluster, ClusterRequest, Finding, NewClusterRequest, Severity, UpgradeRequest, UpgradeResult};
 
 use super::rewrite::{self, Effects};
 use super::{Direction, follow, print_findings, send};
@@ -35,6 +36,7 @@ const CREDENTIAL_LIFE: Duration = Duration::from_secs(4 * 3600);
 /// The clone counts against the quota until it is gone.
 const DELETION_TIMEOUT: Duration = Duration::from_secs(30);
 const DELETION_ATTEMPTS: usize = 10;
+const CLONE_LIFE: Duration = Duration::from_secs(86_400);
 
 #[derive(Default, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -53,6 +55,20 @@ struct Report {
     limits: &'static str,
 }
 
+/// A clone that is not to be kept expires, in case this process is killed.
+async fn create_clone(api: &Api, source: &str, name: &str, keep: bool) -> Result<Reply<Cluster>, ApiError> {
+    let cluster =
+        ClusterRequest { name: name.to_owned(), from: Some(CloneSource { cluster: source.to_owned(), at: None }), ..ClusterRequest::default() };
+    let mut expiring = NewClusterRequest::default();
+    expiring.access.cluster = cluster.clone();
+    expiring.ttl_seconds = (!keep).then_some(CLONE_LIFE.as_secs());
+    match api.create_cluster_with_settings(&expiring).await {
+        // An older service has no time to live, and the key's maximum may be shorter.
+        Err(error) if !keep && [400, 409, 422].contains(&error.code()) => api.create_cluster(&cluster).await,
+        created => created,
+    }
+}
+
 /// `check` is the dry run on the cluster itself.
 pub async fn run(api: &Api, output: Output, check: UpgradeResult, keep: bool, limit: Duration) -> Result<(), CliError> {
     let UpgradeResult { from, to, blocked, findings, cluster: Cluster { name, .. }, .. } = check;
@@ -66,9 +82,8 @@ pub async fn run(api: &Api, output: Output, check: UpgradeResult, keep: bool, li
     let interrupted = wheelhouse_runtime::shutdown::listen().map_err(|error| CliError::Failed(format!("cannot handle signals: {error}")))?;
 
     output::hint(&format!("Cloning cluster {name} as {clone}"));
-    let source = CloneSource { cluster: name.clone(), at: None };
     // A signal does not cancel this request: the deletion could overtake it.
-    let rehearsed = match api.create_cluster(&ClusterRequest { name: clone.clone(), from: Some(source), ..ClusterRequest::default() }).await {
+    let rehearsed = match create_clone(api, &name, &clone, keep).await {
         Err(error) if (400..500).contains(&error.code()) => return Err(error.into()),
         Err(error) => Err(error.into()),
         Ok(_) => tokio::select! {

@@ -46,6 +46,9 @@ impl Round<'_, '_> {
     pub(super) fn is_given_up(&self, machine: &Machine<'_>) -> bool {
         let node = &machine.instance.node;
         let entry = consent::find(&self.record.removals, node);
+        if self.record.expiry && self.cluster_is_gone() {
+            return true;
+        }
         if self.cluster_is_gone() || (self.deleting() && *self.world.cluster == ClusterSeen::Suspended) {
             // The last reading is the only one. One of release 0.4.0 left no inventory.
             let is_covered = |last: &Holder| entry.is_some_and(|entry| entry.covers(&last.volumes));
@@ -74,6 +77,7 @@ impl Round<'_, '_> {
         let since = awaited_since.unwrap_or(self.now().as_secs());
         if self.record.deletion && self.now().since(Timestamp::from_secs(since)) >= DELETION_TIMEOUT {
             self.record.deletion = false;
+            self.record.expiry = false;
             self.record.removals.clear();
         }
         self.memory.deletion_awaited_since = self.record.deletion.then_some(since);
@@ -120,6 +124,7 @@ impl Round<'_, '_> {
         self.record.store(&mut group);
         INVENTORY.set(&mut group.metadata, &self.inventory);
         REFRESH_VOLUMES.set(&mut group.metadata, None);
+        self.report_ages(&mut group);
         group.metadata.annotations.filter(|annotations| Some(annotations) != self.world.group.metadata.annotations.as_ref())
     }
 }

@@ -10,6 +10,7 @@
 //! A group never has more machines than `spec.max`, those that are being drained included. A replacement therefore begins with a drain unless there is
 //! room below `max`; then the new machine comes while the old one empties.
 
+mod age;
 mod agents;
 mod cloud_node;
 mod consent;
@@ -89,6 +90,7 @@ pub fn plan(world: &World<'_>, memory: &mut Memory) -> Plan {
         round.repair();
         round.restart_silent();
         round.judge_agents();
+        round.judge_age();
         round.choose_surplus();
         round.prune_record();
         round.choose_outdated();

@@ -1,7 +1,7 @@
 //! Keeps the host process below its memory limit. Quotas are not reserved, so the clusters of a host can together ask for more than it has.
 //!
-//! `policy` decides who gives way, [`measure`] reads the kernel's figures, and `guard` connects them. The largest clusters give way first,
-//! and the system cluster never does.
+//! `policy` decides who gives way, [`measure`] reads the kernel's figures, and `guard` connects them. The clusters that are furthest over
+//! their reservation give way first, and the system cluster never does.
 
 pub(crate) mod histories;
 pub mod huge_pages;
@@ -11,6 +11,7 @@ pub(crate) mod write_buffers;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
@@ -37,6 +38,8 @@ pub struct Memory {
     limit: u64,
     directory: Directory,
     level: Mutex<Level>,
+    /// As of the last heartbeat.
+    unused_reservations: AtomicU64,
     stopped: Mutex<BTreeMap<String, u64>>,
 }
 
@@ -44,12 +47,17 @@ impl Memory {
     pub fn new(limit: u64, directory: Directory) -> Self {
         // Without the file, the guard stops the same replicas again.
         let stopped = directory.read_json(STOPPED_FILE).unwrap_or_default();
-        Self { limit, directory, level: Mutex::default(), stopped: Mutex::new(stopped) }
+        Self { limit, directory, level: Mutex::default(), unused_reservations: AtomicU64::new(0), stopped: Mutex::new(stopped) }
     }
 
     /// The bytes that the process may use.
     pub(crate) fn limit(&self) -> u64 {
         self.limit
+    }
+
+    /// New replicas must leave this much free.
+    pub(crate) fn set_unused_reservations(&self, bytes: u64) {
+        self.unused_reservations.store(bytes, Ordering::Relaxed);
     }
 
     /// Whether large clusters may not grow.
@@ -70,10 +78,10 @@ impl Memory {
         is_full.then(|| format!("the host has used up its {} MiB of memory; add memory or hosts", self.limit >> 20))
     }
 
-    /// Lets a stopped replica start again if it fits now.
-    pub(crate) fn readmit(&self, replica: &str) {
+    /// Lets a stopped replica start again if it fits now, or if it is within its reservation, for which others then stop.
+    pub(crate) fn readmit(&self, replica: &str, reserved: u64) {
         let needed = self.stopped.lock().get(replica).copied();
-        if needed.is_some_and(|needed| policy::fits(measure::resident(), needed, self.limit)) {
+        if needed.is_some_and(|needed| needed <= reserved || policy::fits(measure::resident(), needed, self.limit)) {
             self.forget(replica);
         }
     }
@@ -114,7 +122,7 @@ pub(crate) async fn guard(host: Arc<Host>, mut stop: Stop) {
         let used = measure::resident();
         pause = if used + AMPLE_BYTES < memory.limit / 2 { 5 * INTERVAL } else { INTERVAL };
         let before = *memory.level.lock();
-        let level = before.next(used, memory.limit);
+        let level = before.next_with_reservations(used, memory.unused_reservations.load(Ordering::Relaxed), memory.limit);
         if level != before {
             enter(&host, level, used);
         }
@@ -123,7 +131,9 @@ pub(crate) async fn guard(host: Arc<Host>, mut stop: Stop) {
         }
         let mut tenants = host.running();
         tenants.retain(|name, replica| !replica.id.cluster.is_system() && memory.stop_cause(name).is_none());
-        let largest = tenants.values().map(|replica| replica.store.outline().memory().live).max().unwrap_or(0);
+        // Each store adds its own reservation to the ceiling.
+        let unreserved = tenants.values().map(|replica| replica.store.outline().memory().live.saturating_sub(replica.store.reserved_memory()));
+        let largest = unreserved.max().unwrap_or(0);
         host.groups.set_memory_ceiling(Some(policy::ceiling(used, memory.limit, largest)));
 
         let is_releasing = last_stop.is_some_and(|(at, then)| at.elapsed() < RELEASE_TIME && !policy::has_grown(then, used, memory.limit));
@@ -131,7 +141,10 @@ pub(crate) async fn guard(host: Arc<Host>, mut stop: Stop) {
             continue;
         }
         let loaded = tenants.iter().filter(|(_, replica)| replica.store.snapshot_if_loaded().is_some());
-        let sizes = loaded.map(|(name, replica)| (replica.resting_bytes() + replica.server.transit().used() as u64, (name, replica)));
+        let sizes = loaded.map(|(name, replica)| {
+            let bytes = replica.resting_bytes() + replica.server.transit().used() as u64;
+            (bytes.saturating_sub(replica.store.reserved_memory()), (name, replica))
+        });
         let chosen = policy::to_stop(sizes.collect(), memory.limit);
         if !chosen.is_empty() {
             memory.mark_stopped(chosen.into_iter().map(|(name, replica)| (name.clone(), replica.resting_bytes())));

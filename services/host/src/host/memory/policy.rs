@@ -42,6 +42,13 @@ impl Level {
         let holds = |level: &Self| used >= percent_of(limit, level.start_percent() - if *level <= self { HYSTERESIS } else { 0 });
         [Self::Stopping, Self::NoGrowth, Self::NoNewReplicas].into_iter().find(holds).unwrap_or_default()
     }
+
+    /// Like [`Level::next`]. The `unused` part of the reservations keeps new replicas away, and costs the present ones nothing.
+    pub fn next_with_reservations(self, used: u64, unused: u64, limit: u64) -> Self {
+        // A host cannot keep more, and a mistyped reservation must not close an empty one.
+        let promised = used + unused.min(limit / 2);
+        self.next(used, limit).max(self.next(promised, limit).min(Self::NoNewReplicas))
+    }
 }
 
 /// The stored bytes from which a cluster may not grow. It starts at the size of the `largest` cluster and falls as memory fills.
@@ -52,7 +59,7 @@ pub fn ceiling(used: u64, limit: u64, largest: u64) -> u64 {
     MIN_CEILING.max(scaled as u64)
 }
 
-/// The replicas to stop, of those given with their bytes: the largest, until they make up for the
+/// The replicas to stop, of those given with their bytes beyond the reservation: the largest, until they make up for the
 /// growth that [`has_grown`] waits for.
 pub fn to_stop<T>(mut replicas: Vec<(u64, T)>, limit: u64) -> Vec<T> {
     replicas.sort_by_key(|(bytes, _)| std::cmp::Reverse(*bytes));
@@ -97,6 +104,13 @@ mod tests {
         });
         let (normal, no_new, no_growth, stopping) = (Level::Normal, Level::NoNewReplicas, Level::NoGrowth, Level::Stopping);
         assert_eq!(seen, [normal, no_new, no_new, normal, stopping, stopping, no_growth, no_growth, no_new]);
+    }
+
+    #[test]
+    fn unused_reservations_keep_new_replicas_away_and_stop_no_growth() {
+        let level = |(used, unused): (u64, u64)| Level::Normal.next_with_reservations(used * GIB, unused * GIB, LIMIT);
+        let (normal, no_new) = (Level::Normal, Level::NoNewReplicas);
+        assert_eq!([(30, 39), (30, 40), (79, 50), (19, 900), (80, 1)].map(level), [normal, no_new, no_new, normal, Level::NoGrowth]);
     }
 
     #[test]

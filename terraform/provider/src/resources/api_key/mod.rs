@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
+use wheelhouse_kinds::fleet::cluster::unattended::TIME_TO_LIVE;
 use wheelhouse_tenant_client::duration;
-use wheelhouse_tenant_client::types::{self, ApiKeyRequest, RoleKeyRequest};
+use wheelhouse_tenant_client::types::{self, ApiKeyRequest, LimitedKeyRequest, RoleKeyRequest};
 
 use super::member;
 use crate::framework::validate::invalid;
@@ -28,6 +29,7 @@ pub struct ApiKey {
     pub role: Option<String>,
     pub clusters: Option<Vec<String>>,
     pub ttl: Option<String>,
+    pub max_cluster_ttl: Option<String>,
     pub id: Option<String>,
     pub key: Option<String>,
     pub created_at: Option<String>,
@@ -68,6 +70,9 @@ impl Resource for ApiKeyResource {
                 Attribute::text("ttl", "Lifetime, such as `30d`. The first apply after the key has expired creates a new one.")
                     .replaces()
                     .check(Check::Duration(LIFE.0, LIFE.1)),
+                Attribute::text("max_cluster_ttl", "Every cluster that the key creates or extends gets a time to live of at most this long.")
+                    .replaces()
+                    .check(Check::Duration(*TIME_TO_LIVE.start(), *TIME_TO_LIVE.end())),
                 Attribute::text("id", "ID of the API key.").computed(),
                 Attribute::text("key", "The secret API key, `whk_…` or `whr_…`.").computed().sensitive(),
                 Attribute::text("created_at", "Creation time in RFC 3339 format.").computed(),
@@ -97,7 +102,8 @@ impl Resource for ApiKeyResource {
             clusters: wanted.clusters.clone(),
             ttl_seconds: wanted.ttl.as_deref().and_then(duration).map(|ttl| ttl.as_secs()),
         };
-        let made = patiently(cx, LONG, || async { cx.api.once(&cx.creation)?.create_role_key(&body).await }).await;
+        let body = LimitedKeyRequest::new(body, wanted.max_cluster_ttl.as_deref().and_then(duration).map(|ttl| ttl.as_secs()));
+        let made = patiently(cx, LONG, || async { cx.api.once(&cx.creation)?.create_limited_key(&body).await }).await;
         let answer = made.map_err(|error| explain(cx, "Failed to create the API key", error))?.value;
         Ok(ApiKey { key: Some(answer.text), ..wanted }.seen(answer.key))
     }

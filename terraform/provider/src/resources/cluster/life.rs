@@ -13,7 +13,7 @@ use wheelhouse_tenant_client::{ApiError, Reply};
 use super::schema::DEFAULT_CREDENTIAL_LIFE;
 use super::state::{Cluster, Credential};
 use super::version::Step;
-use super::{kept_addresses, settings};
+use super::{kept_addresses, settings, unattended};
 use crate::framework::{Context, Diagnostic, Failure, Path};
 use crate::service::{self, CallError, Clock, LONG, Patience, SHORT, explain, follow, is_fresh, patiently};
 
@@ -25,8 +25,12 @@ pub async fn create(cx: &Context, mut wanted: Cluster) -> Result<Cluster, Failur
     let clock = Clock::start(wanted.timeout(|timeouts| &timeouts.create));
     let answer = ask_for(cx, &wanted, &summary, clock).await?;
     let replicas = wanted.replicas;
-    let cluster = wanted.clone().seen(&answer);
+    let mut cluster = wanted.clone().seen(&answer);
+    unattended::see(&mut cluster, &answer);
     // From here on there is a cluster, and whatever goes wrong must not lose it.
+    if let Err(error) = unattended::finish_creation(cx, &mut cluster, &wanted).await {
+        return Err(Failure::from(explain(cx, &summary, error)).leaving(cluster));
+    }
     let told = |error| Failure::from(explain(cx, &format!("Cluster {} is not ready", cluster.name), error)).leaving(cluster.clone());
     if cluster.replicas != replicas {
         patch(cx, &cluster.name, ClusterPatch { replicas, ..ClusterPatch::default() }).await.map_err(told)?;
@@ -75,7 +79,7 @@ async fn set_switches(cx: &Context, mut cluster: Cluster, wanted: &Cluster) -> R
 }
 
 /// Asks for the cluster, once one of the same name that is being deleted is gone.
-async fn ask_for(cx: &Context, wanted: &Cluster, summary: &str, clock: Clock) -> Result<types::Cluster, Failure<Cluster>> {
+async fn ask_for(cx: &Context, wanted: &Cluster, summary: &str, clock: Clock) -> Result<Reply<types::Cluster>, Failure<Cluster>> {
     let failed = |error| Failure::from(explain(cx, summary, error));
     let key = format!("terraform/{}", wanted.name);
     loop {
@@ -84,8 +88,9 @@ async fn ask_for(cx: &Context, wanted: &Cluster, summary: &str, clock: Clock) ->
             gone(cx, &wanted.name, None, clock).await.map_err(failed)?;
             continue;
         }
-        let body = NewClusterRequest::new(wanted.request(), settings::changes(None, wanted.settings.as_ref()));
-        let made = patiently(cx, clock.patience(), || async { Ok(cx.api.once(&key)?.create_cluster_with_settings(&body).await?.value) }).await;
+        let mut body = NewClusterRequest::new(wanted.request(), settings::changes(None, wanted.settings.as_ref()));
+        unattended::add_to_new(wanted, &mut body);
+        let made = patiently(cx, clock.patience(), || async { cx.api.once(&key)?.create_cluster_with_settings(&body).await }).await;
         return match (made, there) {
             (Ok(answer), None) => Ok(answer),
             (Ok(answer), Some(_)) if is_fresh(answer.created_at.as_deref(), Timestamp::now()) => {
@@ -114,7 +119,10 @@ fn exists(name: &str) -> Failure<Cluster> {
 
 pub async fn read(cx: &Context, state: Cluster) -> Result<Option<Cluster>, Failure<Cluster>> {
     let summary = format!("Failed to read cluster {}", state.name);
-    let Some(answer) = find(cx, &state.name).await.map_err(|error| explain(cx, &summary, error))? else { return Ok(None) };
+    let answer = match patiently(cx, SHORT, || cx.api.cluster(&state.name)).await {
+        Err(error) if error.code() == 404 => return Ok(None),
+        answer => answer.map_err(|error| explain(cx, &summary, error))?,
+    };
     // One that is being deleted cannot be held.
     if answer.state == ClusterState::Deleting {
         return Ok(None);
@@ -127,6 +135,7 @@ pub async fn read(cx: &Context, state: Cluster) -> Result<Option<Cluster>, Failu
         return Ok(None);
     }
     let mut cluster = state.seen(&answer);
+    unattended::see(&mut cluster, &answer);
     settings::refresh(cx, &mut cluster).await.map_err(|error| explain(cx, &summary, error))?;
     cluster.credential = current_credential(cx, &cluster).await;
     Ok(Some(cluster))
@@ -174,7 +183,8 @@ pub async fn update(cx: &Context, mut prior: Cluster, mut wanted: Cluster) -> Re
     let summary = format!("Failed to update cluster {}", prior.name);
     let clock = Clock::start(wanted.timeout(|timeouts| &timeouts.update));
     let failed = |error, left: Cluster| Failure::from(explain(cx, &summary, error)).leaving(left);
-    if wanted.settings != prior.settings {
+    let changes_settings = wanted.settings != prior.settings;
+    if changes_settings {
         settings::store(cx, prior.settings.as_ref(), &wanted).await.map_err(|error| failed(error, prior.clone()))?;
         prior.settings.clone_from(&wanted.settings);
         // The plan has left these attributes unknown, unless they are configured.
@@ -182,6 +192,14 @@ pub async fn update(cx: &Context, mut prior: Cluster, mut wanted: Cluster) -> Re
         wanted.deletion_protection.get_or_insert(*prior.deletion_protection.insert(stored.deletion_protection));
         wanted.additional_pod_cidrs.get_or_insert(prior.additional_pod_cidrs.insert(stored.additional_pod_cidrs).clone());
     }
+    // A protection that is turned off must go before a time to live comes.
+    if wanted.ttl != prior.ttl && wanted.deletion_protection == Some(false) && prior.deletion_protection == Some(true) {
+        let changes = ClusterPatch { deletion_protection: Some(false), ..ClusterPatch::default() };
+        patch(cx, &prior.name, changes).await.map_err(|error| failed(error, prior.clone()))?;
+        prior.deletion_protection = Some(false);
+    }
+    unattended::update(cx, &prior, &mut wanted, changes_settings).await.map_err(|error| failed(error, prior.clone()))?;
+    (prior.ttl, prior.expires_at) = (wanted.ttl.clone(), wanted.expires_at.clone());
     let mut cluster = Cluster { id: prior.id.clone(), ..wanted.clone() };
     // First, because the list may have to admit this machine for the other steps.
     let access = ClusterPatch {

@@ -12,6 +12,7 @@ mod life;
 mod schema;
 mod settings;
 mod state;
+mod unattended;
 mod version;
 
 use async_trait::async_trait;
@@ -37,7 +38,7 @@ impl Resource for ClusterResource {
     }
 
     fn validate(config: &Value) -> Vec<Diagnostic> {
-        [schema::validate(config), schema::validate_clone(config), settings::validate(config)].concat()
+        [schema::validate(config), schema::validate_clone(config), settings::validate(config), unattended::validate(config)].concat()
     }
 
     /// Without a credential, or with another life for it, there will be a new one.
@@ -47,6 +48,7 @@ impl Resource for ClusterResource {
             change.replace.retain(|path| *path != Path::attribute("from"));
         }
         settings::plan(change);
+        unattended::plan(change);
         if change.changes("public_issuer") {
             change.forget(&["issuer"]);
         }

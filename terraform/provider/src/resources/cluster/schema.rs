@@ -42,6 +42,12 @@ const ALLOWED_ADDRESSES: &str = "IP addresses and CIDRs that may connect, includ
 const SETTINGS: &str = "Settings by name, spelled as for `wheelhouse cluster settings`. A new cluster is created with them. Removing an entry resets \
     its setting if that is possible, and settings that were never listed stay as they are.";
 
+const TTL: &str = "Time to live from `1m` to `30d`, counted from the apply that sets or changes it. **The cluster is then deleted with all its \
+    volumes**, and the next apply creates a new one. If omitted, a new cluster gets the account's default; `none` turns that off.";
+
+const AUTO_UPGRADED_FROM: &str = "The version that you last chose, if a maintenance window has since upgraded the cluster. A `version` from this \
+    one up to the cluster's plans no change.";
+
 pub fn schema() -> Schema {
     Schema::new(
         "Manages a hosted Kubernetes control plane and an admin kubeconfig for it.",
@@ -75,7 +81,10 @@ pub fn schema() -> Schema {
                 .optional_computed()
                 .check(Check::Rule(Rule { name: "address", problem: |text| parse::address_range(text).err() })),
             Attribute::new("settings", Kind::TextMap, SETTINGS),
+            Attribute::text("ttl", TTL).check(Check::Rule(Rule { name: "ttl", problem: super::unattended::ttl_problem })),
             timeouts::attribute(),
+            Attribute::text("expires_at", "When the cluster is deleted, in RFC 3339 format. Null if it has no time to live.").computed(),
+            Attribute::text("auto_upgraded_from", AUTO_UPGRADED_FROM).computed(),
             Attribute::text("id", "Globally unique ID of the cluster: `c-` and ten characters.").computed(),
             Attribute::text("endpoint", "URL of the cluster's API server. Use it as the kubernetes provider's `host`.").computed(),
             Attribute::text("tls_server_name", "TLS server name (SNI) that clients must send to reach this cluster.").computed(),

@@ -76,6 +76,8 @@ const REST: &str = "
     GET              /v1/clusters/{name}/node-groups/{group}     viewer  cluster
     POST,DELETE      /v1/clusters/{name}/node-groups/{group}/roll admin  cluster
     PATCH,DELETE     /v1/clusters/{name}/node-groups/{group}     admin   cluster
+    POST             /v1/clusters/{name}/extend                  admin   cluster
+    GET              /v1/clusters/{name}/maintenance             viewer  cluster
     GET              /v1/clusters/{name}/agents                  viewer  cluster
     POST             /v1/clusters/{name}/agents                  admin   cluster
     GET              /v1/clusters/{name}/join-script             admin   cluster
@@ -106,6 +108,7 @@ const CONSOLE: &str = "
     POST      /api-keys/{id}/revoke                        owner   account
     GET       /members                                     auditor account
     POST      /members                                     owner   account
+    POST      /members/default-ttl                         owner   account
     POST      /members/limit                               owner   account
     POST      /members/{id}/remove                         owner   account
     GET       /credentials                                 owner   account
@@ -159,6 +162,8 @@ const CONSOLE: &str = "
     POST      /clusters/{name}/node-groups/{group}/roll    admin   cluster
     POST      /clusters/{name}/node-groups/{group}/roll/delete admin cluster
     POST      /clusters/{name}/node-groups/{group}/delete  admin   cluster
+    GET       /clusters/{name}/maintenance                 viewer  cluster
+    POST      /clusters/{name}/extend                      admin   cluster
     GET       /clusters/{name}/agents                      viewer  cluster
     POST      /clusters/{name}/agents                      admin   cluster
     POST      /clusters/{name}/node-tokens/script          admin   cluster

@@ -20,6 +20,7 @@ pub mod table;
 #[cfg(test)]
 mod tests;
 mod types;
+mod window;
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -32,9 +33,10 @@ use wheelhouse_schema::Schema;
 
 pub use self::definition::{Setting, Shape, Typed};
 pub use self::duration::duration;
-pub use self::parameters::{PortRange, Scoring};
+pub use self::parameters::{AutoUpgrade, PortRange, Scoring};
 use self::table::ALL;
 pub use self::types::{Choice, Record, SettingType, Size};
+pub use self::window::{Occurrence, Window};
 use super::{Cluster, ClusterSpec};
 use crate::fleet::{annotations, control_plane_replica};
 use crate::kind::Verdict;
@@ -66,6 +68,12 @@ impl ClusterSettings {
     /// The settings in an object's annotations, in their canonical spelling. A value that is not JSON counts as a string.
     pub fn annotated(metadata: &ObjectMeta) -> Self {
         Self::from_annotations(metadata.annotations.iter().flatten().map(|(key, text)| (key.as_str(), text.as_str())))
+    }
+
+    /// [`ClusterSettings::annotated`] for one setting.
+    pub(super) fn only(metadata: &ObjectMeta, setting: &Setting) -> Self {
+        let stored = metadata.annotations.as_ref().and_then(|all| all.get_key_value(&setting.annotation()));
+        Self::from_annotations(stored.into_iter().map(|(key, text)| (key.as_str(), text.as_str())))
     }
 
     /// [`ClusterSettings::annotated`] for a whole object that is not decoded.

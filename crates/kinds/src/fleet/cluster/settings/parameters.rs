@@ -1,4 +1,4 @@
-//! The types of the settings that stand for flags of Kubernetes' components.
+//! The types of single settings. Most stand for flags of Kubernetes' components.
 
 use serde_json::Value;
 
@@ -17,6 +17,18 @@ pub enum Scoring {
 
 impl Choice for Scoring {
     const ALL: &'static [(Self, &'static str)] = &[(Self::LeastAllocated, "LeastAllocated"), (Self::MostAllocated, "MostAllocated")];
+}
+
+/// What a maintenance window may upgrade.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum AutoUpgrade {
+    Agents,
+    Version,
+}
+
+impl Choice for AutoUpgrade {
+    const ALL: &'static [(Self, &'static str)] = &[(Self::Agents, "agents"), (Self::Version, "version")];
 }
 
 /// Includes both ends.

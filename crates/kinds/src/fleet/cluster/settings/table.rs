@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
 use serde_json::{Map, Value};
 
-use super::{PortRange, Record, Scoring, Setting, Size};
+use super::{AutoUpgrade, PortRange, Record, Scoring, Setting, Size, Window};
 use crate::fleet::Role;
 
 /// The cluster's leader carries it out. `wheelhouse-tenant-types` has the record's struct, `Order`.
@@ -35,6 +36,13 @@ super::definition::declare! {
         is_cloned: true,
     };
 
+    AUTO_UPGRADE: Vec<AutoUpgrade> = {
+        name: "autoUpgrade",
+        description: "What the maintenance window upgrades: agents, version, or both. Only a deprecated version is upgraded.",
+        example: "agents,version",
+        role: Some(Role::Admin),
+    };
+
     DELETION_PROTECTION: bool = {
         name: "deletionProtection",
         description: "Refuses to delete the cluster, and its account, until this is turned off.",
@@ -51,6 +59,16 @@ super::definition::declare! {
         role: Some(Role::Admin),
         is_cloned: true,
     } where |ttl| if (60..=7 * 86_400).contains(&ttl.as_secs()) { Ok(()) } else { Err("must be from 1m to 7d".to_owned()) };
+
+    // The rules that depend on the time are in `cluster/unattended.rs`.
+    EXPIRES_AT: Option<Timestamp> = {
+        name: "expiresAt",
+        description: "When the cluster is deleted with all its volumes, from 1 minute to 30 days ahead.",
+        default: "none",
+        example: "2027-03-01T14:00:00Z",
+        role: Some(Role::Admin),
+        is_undeleted: false,
+    };
 
     FILL_VOLUMES: bool = {
         name: "fillVolumes",
@@ -69,6 +87,30 @@ super::definition::declare! {
         is_cloned: true,
     } where |period| if (5..=3600).contains(&period.as_secs()) { Ok(()) } else { Err("must be from 5s to 1h".to_owned()) };
 
+    MACHINE_MAX_AGE: Option<Duration> = {
+        name: "machineMaxAge",
+        description: "The age from which the maintenance window replaces a node group's machine, at least 1d. One with volumes stays.",
+        default: "none",
+        example: "21d",
+        role: Some(Role::Admin),
+    } where |age| if age.is_some_and(|age| age.as_secs() < 86_400) { Err("must be at least 1d, or none".to_owned()) } else { Ok(()) };
+
+    MAINTENANCE_PAUSED_UNTIL: Option<Timestamp> = {
+        name: "maintenancePausedUntil",
+        description: "The maintenance window starts nothing before this time. A date is its start in UTC.",
+        default: "none",
+        example: "2027-03-01T00:00:00Z",
+        role: Some(Role::Admin),
+    };
+
+    MAINTENANCE_WINDOW: Option<Window> = {
+        name: "maintenanceWindow",
+        description: "The days, the times and the time zone in which autoUpgrade and machineMaxAge act. It lasts from 1 to 24 hours.",
+        default: "none",
+        example: super::window::EXAMPLE,
+        role: Some(Role::Admin),
+    };
+
     NODE_PORT_RANGE: PortRange = {
         name: "nodePortRange",
         description: "The ports that Services can get as node ports. Services keep those that they have.",
@@ -84,6 +126,14 @@ super::definition::declare! {
         description: "Base URL at which the keys of service account tokens are published.",
         example: "https://issuer.example.com",
         is_cloned: true,
+    };
+
+    // It has no role, because only the operator changes it.
+    RESERVED_MEMORY: Size = {
+        name: "reservedMemory",
+        description: "The memory of each replica that a full host leaves to the cluster.",
+        default: "0",
+        example: "2Gi",
     };
 
     SCHEDULER_SCORING: Scoring = {

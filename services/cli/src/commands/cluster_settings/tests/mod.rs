@@ -4,16 +4,26 @@ mod fronts;
 mod service;
 
 use std::panic::AssertUnwindSafe;
+use std::sync::LazyLock;
+use std::time::Duration;
 
 use futures::FutureExt;
 use serde_json::{Value, json};
+use wheelhouse_base::{Clock, SystemClock, rfc3339};
 use wheelhouse_kinds::fleet::Role;
 use wheelhouse_kinds::fleet::cluster::settings::Setting;
+use wheelhouse_kinds::fleet::cluster::settings::table::EXPIRES_AT;
 
 use self::fronts::{Front, POD_CIDR, Step, User};
 use self::service::{Service, key_with};
 
 const FRONTS: [Front; 6] = [Front::Cli, Front::Rest, Front::Console, Front::Terraform, Front::ServerSideApply, Front::MergePatch];
+
+/// An expiry must be near, which no fixed example is.
+fn example_of(setting: &Setting) -> &'static str {
+    static TOMORROW: LazyLock<String> = LazyLock::new(|| rfc3339(SystemClock.now().plus(Duration::from_secs(86_400))));
+    if setting.name == EXPIRES_AT.setting.name { &TOMORROW } else { setting.example }
+}
 
 #[tokio::test]
 async fn every_setting_is_given_at_creation_read_set_and_reset_through_every_front() {
@@ -32,7 +42,7 @@ async fn every_setting_is_given_at_creation_read_set_and_reset_through_every_fro
 }
 
 async fn assert_works(service: &Service, setting: &'static Setting, front: Front) {
-    let (example, default) = (setting.parse(setting.example).unwrap(), setting.default_value());
+    let (example, default) = (setting.parse(example_of(setting)).unwrap(), setting.default_value());
     let owner = service.sign_up().await;
     let key = key_with(&owner, setting.role.unwrap()).await;
     let weaker = key_with(&owner, Role::ALL.into_iter().rfind(|role| Some(*role) < setting.role).unwrap()).await;
@@ -44,7 +54,7 @@ async fn assert_works(service: &Service, setting: &'static Setting, front: Front
     let invalid = "x".repeat(5000);
 
     let mut given = user("given");
-    let creation = Step::Create(Some(setting.example));
+    let creation = Step::Create(Some(example_of(setting)));
     assert_refused(User { key: weaker.clone(), ..given.clone() }.take(creation).await, "role");
     assert_refused(given.take(Step::Create(Some(&invalid))).await, "must ");
     given.take(creation).await.unwrap();
@@ -54,10 +64,10 @@ async fn assert_works(service: &Service, setting: &'static Setting, front: Front
 
     let mut later = user("later");
     later.take(Step::Create(None)).await.unwrap();
-    assert_refused(User { key: weaker, ..later.clone() }.take(Step::Set(setting.example)).await, "role");
+    assert_refused(User { key: weaker, ..later.clone() }.take(Step::Set(example_of(setting))).await, "role");
     assert_refused(later.take(Step::Set(&invalid)).await, "must ");
     assert_eq!(later.read().await, default);
-    later.take(Step::Set(setting.example)).await.unwrap();
+    later.take(Step::Set(example_of(setting))).await.unwrap();
     assert_eq!(later.read().await, example);
     assert_eq!(service.audited(&later.cluster, setting.name).await.len(), 1);
 
@@ -78,9 +88,11 @@ async fn manifest_keeps_its_spelling_of_a_setting() {
     for setting in Setting::all_annotated() {
         let key = key_with(&service.sign_up().await, Role::Owner).await;
         let user = User { service: &service, front: Front::Rest, key, cluster: "shop".into(), setting, terraform_state: Default::default() };
-        let example = setting.parse(setting.example).unwrap();
+        let example = setting.parse(example_of(setting)).unwrap();
         let spelled = example.as_str().map_or(example.clone(), |text| format!(" {text}").into());
-        assert_eq!(user.apply("flux", json!({setting.name: spelled})).await.unwrap()["spec"][setting.name], spelled);
+        let applied = user.apply("flux", json!({setting.name: spelled})).await.unwrap();
+        assert_eq!(applied["spec"][setting.name], spelled);
+        assert_eq!(applied["metadata"]["managedFields"][0]["fieldsV1"]["f:spec"][format!("f:{}", setting.name)], json!({}), "{applied}");
         assert_eq!(user.read().await, example);
     }
     // A setting in the spec has only one spelling, and shows its default too.
@@ -111,7 +123,7 @@ async fn clone_inherits_the_cloned_settings_and_takes_those_that_it_is_given() {
     let service = Service::start().await;
     let api = service.sign_up().await;
     let values = |is_example: fn(&Setting) -> bool| -> Value {
-        let value = |setting: &Setting| setting.parse(if is_example(setting) { setting.example } else { setting.default }).unwrap();
+        let value = |setting: &Setting| setting.parse(if is_example(setting) { example_of(setting) } else { setting.default }).unwrap();
         Setting::all_public().map(|setting| (setting.name, value(setting))).collect()
     };
     let create = async |name: &str, from: Value, settings: Value| {
@@ -119,10 +131,12 @@ async fn clone_inherits_the_cloned_settings_and_takes_those_that_it_is_given() {
         api.get(&format!("/v1/clusters/{name}/settings")).await
     };
     let shop = || json!({"cluster": "shop"});
-    assert_eq!(create("shop", Value::Null, values(|_| true)).await.unwrap(), values(|_| true));
+    // A protected cluster cannot expire.
+    let all = || values(|setting| setting.name != EXPIRES_AT.setting.name);
+    assert_eq!(create("shop", Value::Null, all()).await.unwrap(), all());
     assert_eq!(create("plain", shop(), Value::Null).await.unwrap(), values(|setting| setting.is_cloned));
     assert_eq!(create("given", shop(), values(|setting| setting.is_permanent)).await.unwrap(), values(|setting| setting.is_permanent));
-    assert_eq!(create("all", shop(), values(|_| true)).await.unwrap(), values(|_| true));
+    assert_eq!(create("all", shop(), all()).await.unwrap(), all());
     let refused = create("other", shop(), json!({"additionalPodCIDRs": ["10.64.0.0/16"]})).await.unwrap_err();
     assert!(refused.to_string().contains("must start with the ranges of the source"), "{refused}");
 }

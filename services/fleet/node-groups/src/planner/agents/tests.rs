@@ -174,3 +174,22 @@ fn an_agent_that_has_yet_to_follow_is_not_old() {
     assert_eq!(agent("v1.37.0-wheelhouse.0", json!({})), Some(false));
     assert_eq!([agent("v1.35.0", json!({})), agent("", json!({}))], [None, None]);
 }
+
+#[test]
+fn window_replaces_old_machines_until_its_end_and_spares_volumes_and_cordoned_nodes() {
+    use wheelhouse_tenant_types::maintenance_plan::{REPLACE_OLD, ReplaceOld};
+
+    let replaced = |seconds: i64| {
+        let mut site = Site::new(6, 37);
+        site.nodes.iter_mut().for_each(|node| node.agent = None);
+        site.volume_hosts.insert("i-1".into());
+        site.nodes[1].unschedulable = true;
+        REPLACE_OLD.set(&mut site.group.metadata, &ReplaceOld { launched_before: site.now + 1, until: site.now + seconds });
+        site.run();
+        assert!(site.is_ready() && site.most_draining <= 3, "{:?}", site.status());
+        site.terminated
+    };
+    assert_eq!(replaced(900), ["i-3", "i-4", "i-5", "i-6"]);
+    assert_eq!(replaced(11), ["i-3", "i-4"], "the drains that began in the window finish");
+    assert_eq!(replaced(10), [""; 0]);
+}
