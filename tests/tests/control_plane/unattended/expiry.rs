@@ -165,15 +165,23 @@ fn hundred_clusters_expire_and_none_early_across_the_death_of_the_leader() {
         let names = service.operator().run(&["get", "clusters", "-A", "-o", "name"]).out;
         (names.lines().count() == 1).then_some(())
     });
-    // The offer to undelete has the time at which the Cluster was marked for deletion.
+    // The offer to undelete has the time at which the deletion was done. That bounds its start, if the leader died before it logged the response.
     let deleted = until("all of them are deleted", SOON, || {
         let lists = tenants.iter().map(|tenant| tenant.api().get("/v1/deleted-clusters").json());
         let deleted: Vec<Value> = lists.flat_map(|list| list["items"].as_array().cloned().unwrap_or_default()).collect();
         observe(|| format!("{} are deleted", deleted.len()));
         (deleted.len() == CLUSTERS).then_some(deleted)
     });
-    let delay = |deleted: &Value| time(&deleted["deletedAt"]).unwrap().as_secs() - expiries[deleted["name"].as_str().unwrap()].as_secs();
-    let delays: Vec<i64> = deleted.iter().map(delay).collect();
-    eprintln!("seconds from the expiry to the deletion: {:?} to {:?}", delays.iter().min(), delays.iter().max());
-    assert!(delays.iter().all(|delay| *delay >= 0), "{delays:?}");
+    let logs = tenants.iter().flat_map(|tenant| tenant.api().get("/v1/audit?limit=1000").json()["items"].as_array().cloned().unwrap_or_default());
+    let events: Vec<Value> = logs.filter(|event| event["annotations"].to_string().contains("the time to live ended")).collect();
+    let (mut starts, mut ends) = (BTreeMap::<i64, usize>::new(), BTreeMap::<i64, usize>::new());
+    for cluster in &deleted {
+        let delay = |at: &Value| time(at).unwrap().as_secs() - expiries[cluster["name"].as_str().unwrap()].as_secs();
+        let own: Vec<&Value> = events.iter().filter(|event| event["objectRef"]["name"] == cluster["name"]).collect();
+        assert!(!own.is_empty() && own.iter().all(|event| delay(&event["stageTimestamp"]) >= 0), "{cluster}: {own:?}");
+        let accepted = own.iter().find(|event| event["responseStatus"]["code"] == 202);
+        *starts.entry(delay(accepted.map_or(&cluster["deletedAt"], |event| &event["stageTimestamp"]))).or_default() += 1;
+        *ends.entry(delay(&cluster["deletedAt"])).or_default() += 1;
+    }
+    eprintln!("clusters by the seconds from their expiry to the start of their deletion: {starts:?}, and to its end: {ends:?}");
 }

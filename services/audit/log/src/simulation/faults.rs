@@ -66,6 +66,22 @@ async fn clean_stop_loses_nothing_and_a_kill_is_a_gap() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn gap_of_a_host_that_boots_with_its_clock_behind_reaches_its_last_event() {
+    let mut world = new_world().await;
+    world.clock.ahead = HOUR;
+    world.kill(1, false).await;
+    let written = wheelhouse_base::Clock::now(&world.clock);
+    world.append(1, 1).await;
+    world.drain(1).await;
+    world.append(1, 1).await;
+    world.clock.ahead = Duration::ZERO;
+    world.kill(1, false).await;
+    world.drain(1).await;
+    let loss = world.control.lock().losses.last().cloned().unwrap();
+    assert!(loss.cause == Cause::Crash && loss.since < written && written <= loss.until, "{loss:?}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn recoverable_event_waits_for_200_ms_or_for_an_event_that_is_not() {
     let mut world = new_world().await;
     world.append(1, 1).await;
