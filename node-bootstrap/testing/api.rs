@@ -77,6 +77,12 @@ impl Api {
         state.objects.insert(key, object);
     }
 
+    /// Applies a merge patch, and returns the Node.
+    #[allow(dead_code, reason = "each test uses its part")]
+    pub fn patch_node(&self, name: &str, patch: &Value) -> Value {
+        self.memory.0.lock().patch_node(name, patch).unwrap()
+    }
+
     /// Delays the cluster-wide lists of these collections until the next call.
     #[allow(dead_code, reason = "each test uses its part")]
     pub fn withhold(&self, collections: &[&str]) {
@@ -100,7 +106,28 @@ impl Api {
     }
 }
 
+/// A JSON merge patch.
+fn merge(object: &mut Value, patch: &Value) {
+    let Some(members) = patch.as_object() else { return object.clone_from(patch) };
+    for (name, value) in members {
+        match object.as_object_mut().filter(|_| value.is_null()) {
+            Some(object) => drop(object.remove(name)),
+            None => merge(&mut object[name], value),
+        }
+    }
+}
+
 impl State {
+    fn patch_node(&mut self, name: &str, patch: &Value) -> Option<Value> {
+        let node = self.objects.get_mut(&("/api/v1/nodes".to_owned(), String::new(), name.to_owned()))?;
+        self.revision += 1;
+        merge(node, patch);
+        node["metadata"]["resourceVersion"] = json!(self.revision.to_string());
+        let node = node.clone();
+        self.publish("MODIFIED", &node);
+        Some(node)
+    }
+
     fn publish(&mut self, kind: &str, object: &Value) {
         let line = Bytes::from(format!("{}\n", json!({"type": kind, "object": object})));
         let event = Event { revision: self.revision, collection: collection(object), object: object.clone(), line };
@@ -122,6 +149,11 @@ impl Transport for Memory {
             let _ = withheld.wait_for(|paths| !paths.contains(&path)).await;
         }
         let mut state = self.0.lock();
+        if let Some(name) = path.strip_prefix("/api/v1/nodes/").filter(|_| request.method() == "PATCH") {
+            let patched = state.patch_node(name, &serde_json::from_slice(request.body()).unwrap());
+            let (code, body) = patched.map_or((404, String::new()), |node| (200, node.to_string()));
+            return Ok(Response::builder().status(code).body(full_body(body)).unwrap());
+        }
         if let ["", "api", "v1", "namespaces", namespace, plural, name] = path.split('/').collect::<Vec<_>>()[..] {
             let object = state.objects.get(&(format!("/api/v1/{plural}"), namespace.to_owned(), name.to_owned()));
             let (code, body) = object.map_or((404, String::new()), |object| (200, object.to_string()));

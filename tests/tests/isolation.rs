@@ -112,6 +112,7 @@ const ROUTES: &[(&str, &str, &str, Stranger)] = &[
     ("delete", "/v1/clusters/{name}/node-groups/{group}", "", NotFound),
     ("post", "/v1/clusters/{name}/extend", r#"{"ttlSeconds":3600}"#, NotFound),
     ("get", "/v1/clusters/{name}/maintenance", "", NotFound),
+    ("get", "/v1/clusters/{name}/paths", "", NotFound),
     ("get", "/v1/clusters/{name}/agents", "", NotFound),
     ("post", "/v1/clusters/{name}/agents", "{}", NotFound),
     ("get", "/v1/clusters/{name}/join-script", "", NotFound),

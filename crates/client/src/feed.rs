@@ -29,7 +29,23 @@ const IDENTITY: &[&str] = &["kind", "apiVersion", "metadata.name", "metadata.nam
 /// Group, resource, and the paths that the agent reads. A path passes through lists, and what follows `labels.` or `annotations.` is one key.
 const FEEDS: &[(&str, &str, &[&str])] = &[
     ("", "namespaces", &["metadata.labels"]),
-    ("", "nodes", &["spec.podCIDR", "spec.podCIDRs", "status.addresses"]),
+    (
+        "",
+        "nodes",
+        &[
+            "metadata.creationTimestamp",
+            "metadata.labels.network.wheelhouse.dev/site",
+            "metadata.labels.node-restriction.kubernetes.io/wheelhouse-relay",
+            "metadata.annotations.network.wheelhouse.dev/endpoint",
+            "metadata.annotations.network.wheelhouse.dev/port",
+            "metadata.annotations.network.wheelhouse.dev/public-key",
+            "spec.podCIDR",
+            "spec.podCIDRs",
+            "spec.taints.effect",
+            "spec.taints.key",
+            "status.addresses",
+        ],
+    ),
     (
         "",
         "pods",

@@ -19,6 +19,7 @@ mod notifications;
 mod profile;
 mod reply;
 mod restore;
+mod network;
 mod routes;
 mod upgrade;
 mod unattended;

@@ -43,6 +43,19 @@ install_packages() {
   apt-get -qq -o DPkg::Lock::Timeout=300 install --no-install-recommends restic >/dev/null || echo "Without restic, this node's volumes get no copies"
 }
 
+# The node works without it, unless its cluster requires encryption.
+install_wireguard() {
+  command -v wg >/dev/null && return
+  if command -v apt-get >/dev/null; then
+    # The package recommends a kernel.
+    set -- apt-get -qq -o DPkg::Lock::Timeout=300 install --no-install-recommends
+  else
+    set -- dnf -qy install
+  fi
+  DEBIAN_FRONTEND=noninteractive http_proxy="${http_proxy:-$https_proxy}" "$@" wireguard-tools >/dev/null 2>&1 ||
+    echo "Without wireguard-tools, this node cannot encrypt pod traffic"
+}
+
 fetch() {
   code=$(curl -qsS "$@" --connect-timeout 10 --speed-time 30 --cacert "$work/ca" -H "@$work/token" -D "$work/head" -o "$program" \
     -w '%{http_code}' --connect-to "::$endpoint" "https://$server_name/wheelhouse/agent/$architecture") || code=0
@@ -80,6 +93,7 @@ main() {
   done
   check_machine
   install_packages
+  install_wireguard
   set -- join "$endpoint" --server-name "$server_name" --ca-cert-hash "$ca_hash" --no-start "$@"
   unit=/etc/systemd/system/wheelhouse-node.service
   if [ -e /lib/systemd/system/wheelhouse-node.service ]; then

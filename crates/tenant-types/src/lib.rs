@@ -30,12 +30,15 @@ mod maintenance;
 #[doc(hidden)]
 pub mod maintenance_plan;
 mod member;
+#[doc(hidden)]
+pub mod mesh;
 mod monthly_usage;
 mod node_group;
 mod notification;
 pub mod oauth;
 pub mod offer;
 pub mod parse;
+mod paths;
 mod problem;
 mod query;
 #[doc(hidden)]
@@ -78,7 +81,7 @@ pub use expiry::{AccountSettings, AccountSettingsPatch, ExtendRequest, LimitedKe
 pub use identity_provider::{
     IdentityProvider, IdentityProviderRequest, Preset, ProviderLogin, ProviderLoginRequest, ProviderTest, ProviderTestRequest, ProviderWarnings,
 };
-pub use import::{Import, ImportAttempt, ImportBatch, ImportKeys, ImportRecord, ImportReport, ImportRequest, ImportStart};
+pub use import::{Import, ImportAttempt, ImportBatch, ImportKeys, ImportRecord, ImportReport, ImportRequest, ImportStart, NewImportRequest};
 pub use issued::{CreatorQuery, IssuedCredential, IssuedCredentials};
 pub use join_script::JoinScript;
 pub use list::{ApiKeyList, ClusterList, CredentialList, Items, NodeGroupList};
@@ -89,6 +92,7 @@ pub use node_group::{
     Blocker, Instance, InstanceState, JoinFailure, NodeGroup, NodeGroupPatch, NodeGroupRequest, NodeGroupState, Provider, Providers,
 };
 pub use notification::Notification;
+pub use paths::{NetworkPaths, NodePaths, PathCounts, PathKind, PathsQuery, PeerPath};
 pub use problem::{FieldProblem, Problem};
 pub use query::{DiffQuery, ExportQuery, PageQuery, UserQuery, WaitQuery};
 pub use setting_values::SettingValues;

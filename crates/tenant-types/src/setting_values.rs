@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use aws_lc_rs::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::openapi::schema::SchemaType;
 use utoipa::openapi::{ArrayBuilder, ObjectBuilder, RefOr, Schema, Type};
-use wheelhouse_kinds::fleet::cluster::settings::{Setting, Shape};
+use wheelhouse_kinds::fleet::cluster::settings::table::IPV6_CIDRS;
+use wheelhouse_kinds::fleet::cluster::settings::{Ipv6Cidrs, Setting, SettingType, Shape};
 
 /// All settings in a response, and those to change in a request.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -14,6 +16,17 @@ use wheelhouse_kinds::fleet::cluster::settings::{Setting, Shape};
 #[non_exhaustive]
 pub struct SettingValues {
     pub values: BTreeMap<String, Value>,
+}
+
+impl SettingValues {
+    /// Sets `ipv6CIDRs` to unique local ranges that follow from a random `seed`, unless it has ranges already.
+    pub fn make_dual_stack(&mut self, seed: &[u8]) {
+        let hash = digest(&SHA256, seed);
+        let value = self.values.entry(IPV6_CIDRS.setting.name.to_owned()).or_default();
+        if value.is_null() || Setting::text(value).is_empty() {
+            *value = Ipv6Cidrs::unique_local(std::array::from_fn(|index| hash.as_ref()[index])).to_json();
+        }
+    }
 }
 
 impl<Name: Into<String>> FromIterator<(Name, Value)> for SettingValues {

@@ -12,6 +12,7 @@ use wheelhouse_client::{Client, ClientError, PatchKind};
 use wheelhouse_kinds::plan::{EventNote, EventType};
 use wheelhouse_kinds::time::api_time;
 use wheelhouse_net::MissingFeature;
+use wheelhouse_tenant_types::mesh::PEERS_UNREACHABLE;
 
 /// Delay while the Node is not registered or the API server is unreachable.
 const RETRY: Duration = Duration::from_secs(2);
@@ -37,6 +38,9 @@ pub const DEGRADED: Condition = Condition {
 /// New pods would not work. Kubernetes gives such a node a `NoSchedule` taint.
 pub const UNAVAILABLE: Condition =
     Condition { name: "NetworkUnavailable", own_reasons: "PodCheck", cleared: ("PodCheckPassed", "pods work on this node") };
+
+/// Pods do not reach those of some other nodes.
+pub const PEERS: Condition = Condition { name: PEERS_UNREACHABLE, own_reasons: "", cleared: ("PeersReachable", "pods reach the other nodes") };
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {

@@ -190,6 +190,11 @@ impl Layout {
         self.state.join("network.json")
     }
 
+    /// The node's private WireGuard key.
+    pub fn mesh_key(&self) -> PathBuf {
+        self.state().join("mesh.key")
+    }
+
     /// Network configurations for the runtime.
     pub fn cni_config(&self) -> PathBuf {
         self.state.join("cni/net.d")

@@ -27,6 +27,7 @@ mod health;
 mod identity;
 pub mod image;
 pub mod image_flags;
+mod ipv6_address;
 pub mod join;
 pub mod kernel;
 pub mod kubelet_dir;

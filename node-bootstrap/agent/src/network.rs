@@ -9,7 +9,7 @@
 //! ```
 //!
 //! Ranges and the DNS address are nowhere among the API's objects: upstream's parts get them as flags, kubeadm's nodes from ConfigMaps of its own. Here
-//! the control plane publishes them in one ConfigMap that nodes may read. Only the pod ranges change: see [`crate::pod_ranges`].
+//! the control plane publishes them in one ConfigMap that nodes may read. The agent follows its changes in [`crate::pod_ranges`].
 
 use std::net::IpAddr;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -20,7 +20,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, oneshot, watch};
 use wheelhouse_client::{Client, ClientError};
-use wheelhouse_cni::daemon::{NetworkError, Report, Routing};
+use wheelhouse_cni::daemon::{NetworkError, PodEncryption, Report, Routing, Settings};
 use wheelhouse_net::{Cidr, CidrError, KernelSupport, MissingFeature};
 use wheelhouse_runtime::{Metrics, Tasks};
 
@@ -28,10 +28,10 @@ use crate::dns_port::{self, Redirect};
 use crate::kernel::{self, Components};
 use crate::layout::{Layout, LayoutError, NodeFile};
 use crate::stock::{self, host_dns};
-use crate::{pod_ranges, proxy_metrics};
+use crate::{pod_ranges, proxy_metrics, upgrade};
 
-const NAMESPACE: &str = "kube-system";
-const NAME: &str = "wheelhouse-network";
+pub(crate) const NAMESPACE: &str = "kube-system";
+pub(crate) const NAME: &str = "wheelhouse-network";
 /// Between attempts to read it.
 const RETRY: Duration = Duration::from_secs(1);
 /// Where kube-proxy answers `/healthz`; upstream's port.
@@ -56,6 +56,9 @@ pub struct ClusterNetwork {
     pub dns: Vec<IpAddr>,
     #[serde(rename = "clusterDomain")]
     pub domain: String,
+    /// As the ConfigMap spells it.
+    #[serde(rename = "podEncryption", default, skip_serializing_if = "Option::is_none")]
+    pub pod_encryption: Option<String>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -111,7 +114,7 @@ impl ClusterNetwork {
         Self::parse(&map)
     }
 
-    fn parse(map: &ConfigMap) -> Result<Self, NetworkFactsError> {
+    pub(crate) fn parse(map: &ConfigMap) -> Result<Self, NetworkFactsError> {
         let text = |key: &str| map.data.as_ref().and_then(|data| data.get(key)).map(String::as_str).unwrap_or_default();
         let list = |key: &'static str| text(key).split(',').map(str::trim).filter(|part| !part.is_empty()).map(str::to_owned).collect::<Vec<_>>();
         let ranges = |key: &'static str| {
@@ -131,7 +134,12 @@ impl ClusterNetwork {
                 "" => return Err(NetworkFactsError::Malformed(String::new(), "clusterDomain")),
                 domain => domain.to_owned(),
             },
+            pod_encryption: map.data.as_ref().and_then(|data| data.get(PodEncryption::KEY)).cloned(),
         })
+    }
+
+    pub(crate) fn encryption(&self) -> PodEncryption {
+        PodEncryption::published(self.pod_encryption.as_deref())
     }
 
     pub(crate) fn cache(&self, layout: &Layout) {
@@ -220,9 +228,10 @@ impl Parts<'_> {
         let missing = support.losses().filter(|missing| cidrs.iter().any(|cidr| cidr.family() == missing.family)).cloned().collect();
         kernel::tune_conntrack().await;
         self.tasks.spawn("conntrack", kernel::keep_conntrack_tuned(self.tasks.stop_signal()));
-        let ranges = self.follow_pod_ranges();
+        let settings = self.daemon_settings();
+        let ranges = self.follow_pod_ranges(settings.clone());
         if components.cni {
-            self.attach_pods(support.clone(), ranges.clone(), report)?;
+            self.attach_pods(support.clone(), ranges.clone(), settings.subscribe(), report)?;
         }
         if components.proxy {
             self.serve_services(support, ranges.clone());
@@ -233,16 +242,34 @@ impl Parts<'_> {
         Ok(missing)
     }
 
+    fn daemon_settings(&self) -> watch::Sender<Settings> {
+        let mut settings = Settings::default();
+        settings.encryption = self.network.encryption();
+        settings.service_cidrs = pod_ranges::parse(&self.network.services);
+        settings.key_file = self.layout.mesh_key();
+        settings.is_on_trial = upgrade::is_on_trial(self.layout);
+        settings.control_plane = self.file.endpoint.parse::<SocketAddr>().ok().map(|endpoint| endpoint.ip());
+        let settings = watch::Sender::new(settings);
+        let (layout, after_trial) = (self.layout.clone(), settings.clone());
+        self.tasks.spawn_until_stopped("end of the trial", async move {
+            upgrade::trial_ended(&layout).await;
+            after_trial.send_if_modified(|settings| std::mem::take(&mut settings.is_on_trial));
+        });
+        settings
+    }
+
     /// The pod ranges in use. They never change if another CNI plugin assigns its own.
-    fn follow_pod_ranges(&self) -> watch::Receiver<Vec<Cidr>> {
+    fn follow_pod_ranges(&self, settings: watch::Sender<Settings>) -> watch::Receiver<Vec<Cidr>> {
         let (sender, ranges) = watch::channel(pod_ranges::parse(&self.network.pods));
         if self.file.network.pod_cidr.is_some() {
             return ranges;
         }
         let (layout, file, tasks) = (self.layout.clone(), self.file.clone(), self.tasks.clone());
         let changed = move |network: &ClusterNetwork| {
-            sender.send_replace(pod_ranges::parse(&network.pods));
-            if file.stock {
+            settings.send_modify(|settings| (settings.encryption, settings.service_cidrs) = (network.encryption(), pod_ranges::parse(&network.services)));
+            let ranges = pod_ranges::parse(&network.pods);
+            let has_grown = sender.send_if_modified(|known| std::mem::replace(known, ranges.clone()) != ranges);
+            if file.stock && has_grown {
                 tasks.spawn("kube-proxy's configuration", stock::reconfigure_proxy(layout.clone(), file.clone(), network.clone()));
             }
         };
@@ -251,7 +278,7 @@ impl Parts<'_> {
         ranges
     }
 
-    fn attach_pods(&self, support: KernelSupport, ranges: watch::Receiver<Vec<Cidr>>, report: watch::Sender<Report>) -> Result<(), PartError> {
+    fn attach_pods(&self, support: KernelSupport, ranges: watch::Receiver<Vec<Cidr>>, settings: watch::Receiver<Settings>, report: watch::Sender<Report>) -> Result<(), PartError> {
         let Self { layout, file, network, .. } = self;
         let config = wheelhouse_cni::daemon::Config {
             node_name: file.node_name.clone(),
@@ -262,8 +289,8 @@ impl Parts<'_> {
             data_directory: layout.cni_data(),
             dns: network.dns.clone(),
         };
-        self.tasks
-            .spawn("network", wheelhouse_cni::daemon::run_and_report(support, self.client.clone(), config, ranges, report, self.tasks.stop_signal()));
+        let (client, stop) = (self.client.clone(), self.tasks.stop_signal());
+        self.tasks.spawn("network", wheelhouse_cni::daemon::run_with_settings(support, client, config, ranges, settings, report, stop));
         Ok(())
     }
 

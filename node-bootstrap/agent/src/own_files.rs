@@ -30,6 +30,7 @@ const NAMES: &[&str] = &[
     "kubelet",
     "kubelet-dir.bound",
     "machine.json",
+    "mesh.key",
     "network.json",
     "node.json",
     "restart.request",

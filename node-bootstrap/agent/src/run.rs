@@ -1,5 +1,6 @@
 //! Runs a node that has joined: its runtime, its kubelet, its network parts, and the renewal of its certificates.
 
+use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -22,6 +23,7 @@ use crate::containerd::{self, ContainerdError};
 use crate::credentials::{self, Purpose};
 use crate::health::{self, Health};
 use crate::identity::Identity;
+use crate::ipv6_address;
 use crate::kubelet_dir;
 use crate::layout::{Layout, LayoutError};
 use crate::metrics::{self, MeasuredTransport};
@@ -148,6 +150,11 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
             let mut config = layout.kubelet(&file, &network, authority);
             if config.node_ips.is_empty() {
                 config.node_ips.extend(identity.address);
+            }
+            if matches!(config.node_ips[..], [IpAddr::V4(_)]) && ipv6_address::is_wanted(&layout, &file, &network) {
+                let address = ipv6_address::detect();
+                config.node_ips.extend(address);
+                tasks.spawn_until_stopped("IPv6 address", ipv6_address::follow(layout.clone(), address));
             }
             let kubelet = wheelhouse_kubelet::start_with_trash(config, client.clone(), &file.endpoint, clock, Some(Arc::clone(&trash)), &tasks)?;
             if !is_on_trial {

@@ -9,6 +9,7 @@ use wheelhouse_cni::policy::PodFacts;
 use wheelhouse_dns::{Endpoint, ServiceRecord};
 use wheelhouse_kubelet::spec::env::of_services;
 use wheelhouse_proxy::{ServiceFacts, SliceFacts};
+use wheelhouse_tenant_types::mesh;
 
 fn assert_same<T, F>(yaml: &str, facts: impl Fn(&T) -> F)
 where
@@ -67,6 +68,18 @@ fn nodes_give_the_same_routes() {
         let status = "addresses: [{type: InternalIP, address: 192.0.2.1}], capacity: {pods: '110'}";
         assert_same::<Node, _>(&format!("{{metadata: {{name: a}}, spec: {{{cidrs}}}, status: {{{status}}}}}"), NodeNetwork::of);
     }
+}
+
+#[test]
+fn nodes_give_the_same_mesh() {
+    let labels = format!("{}: store, {}: 'true', a: b", mesh::SITE, mesh::RELAY);
+    let annotations = format!("{}: {}=, {}: '203.0.113.7:1', {}: '2', a: b", mesh::KEY, "E".repeat(43), mesh::ENDPOINT, mesh::PORT);
+    let yaml = format!(
+        "{{metadata: {{name: a, creationTimestamp: '2027-01-01T00:00:00Z', labels: {{{labels}}}, annotations: {{{annotations}}}}},
+          spec: {{podCIDR: 10.244.1.0/24, taints: [{{key: node.kubernetes.io/unreachable, effect: NoSchedule}}]}},
+          status: {{addresses: [{{type: InternalIP, address: 10.0.0.1}}]}}}}"
+    );
+    assert_same::<Node, _>(&yaml, mesh::MeshNode::of);
 }
 
 #[test]

@@ -46,7 +46,7 @@ pub(crate) fn running_firewall() -> Option<String> {
 
 /// The agent never opens a firewall's input: what may reach the machine is the administrator's decision.
 fn firewall_advice(tables: &[String], dropping: &[DroppingChain]) -> Option<String> {
-    const NEEDS: &str = "allow the pod CIDR to reach this machine and be forwarded, and UDP port 8472 from other nodes";
+    const NEEDS: &str = "allow the pod CIDR to reach this machine and be forwarded, and UDP port 8472 from other nodes, or 51820 with podEncryption";
     if tables.iter().any(|table| table == "inet firewalld") {
         return Some(format!("firewalld is running; unless you have, {NEEDS}"));
     }

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  containerd --ADD/DEL/…--> plugin: veth, address, routes, host ports          one short process per call; ADD waits for the daemon's rules
-//!  Nodes --watch--> daemon:  bridge, routes or VXLAN to every other node, masquerade to the outside, the runtime's network configuration
+//!  Nodes --watch--> daemon:  bridge, routes, VXLAN or WireGuard to every other node, masquerade to the outside, the runtime's network configuration
 //!  Pods, Namespaces, NetworkPolicies --watch--> daemon: one nftables table
 //! ```
 //!
@@ -11,7 +11,8 @@
 //! back and network policies hold, without bridge netfilter and whatever a pod sends on its link.
 //!
 //! **No address is translated between pods.** Between nodes of one link the kernel routes a pod network to the node's own address; other nodes are reached
-//! through VXLAN. Link addresses of the tunnel follow from pod networks, so nodes publish nothing to one another.
+//! through VXLAN. Link addresses of the tunnel follow from pod networks, so nodes publish nothing to one another. With `podEncryption`,
+//! WireGuard takes the place of both, and each node publishes its key.
 
 pub mod daemon;
 mod gate;

@@ -8,7 +8,7 @@
 #![allow(clippy::unwrap_used, reason = "all of this is tests, their helpers too")]
 
 #[path = "../../testing/api.rs"]
-mod api;
+pub(crate) mod api;
 
 use std::io::ErrorKind;
 

@@ -4,5 +4,7 @@
 mod attachments;
 #[path = "cluster.rs"]
 mod cluster;
+#[path = "mesh.rs"]
+mod mesh;
 #[path = "policy_golden.rs"]
 mod policy_golden;

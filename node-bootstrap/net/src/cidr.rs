@@ -4,6 +4,8 @@ use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::str::FromStr;
 
+use wheelhouse_base::cidr::IpNet;
+
 use crate::Family;
 
 /// A network in CIDR notation; host bits are cleared.
@@ -84,9 +86,27 @@ impl FromStr for Cidr {
     type Err = CidrError;
 
     fn from_str(text: &str) -> Result<Self, CidrError> {
-        let parsed = wheelhouse_base::cidr::parse(text).ok_or_else(|| CidrError(text.to_owned()))?;
-        let (first, family_is_v6) = number(&parsed.network());
-        Ok(Self { family_is_v6, first, length: parsed.prefix_len() })
+        wheelhouse_base::cidr::parse(text).map(Self::from).ok_or_else(|| CidrError(text.to_owned()))
+    }
+}
+
+impl From<IpNet> for Cidr {
+    fn from(network: IpNet) -> Self {
+        let (first, family_is_v6) = number(&network.network());
+        Self { family_is_v6, first, length: network.prefix_len() }
+    }
+}
+
+/// The network of this address alone.
+impl From<IpAddr> for Cidr {
+    fn from(address: IpAddr) -> Self {
+        IpNet::from(address).into()
+    }
+}
+
+impl From<Cidr> for IpNet {
+    fn from(network: Cidr) -> Self {
+        Self::new_assert(network.first(), network.length)
     }
 }
 

@@ -7,9 +7,11 @@ use std::io::Write;
 use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::os::fd::AsFd;
 use std::process::{Command, Stdio};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
+use rustix::net::{AddressFamily, SocketType, eth, sockopt};
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
 /// How long a test waits for what should happen at once.
@@ -120,11 +122,60 @@ impl Namespace {
         })
     }
 
+    /// Makes this a router that hides its other links behind the address of `uplink`, with random ports, and lets no new connection in.
+    pub fn masquerade(&self, uplink: &str) {
+        self.sysctl("net.ipv4.ip_forward", "1");
+        let nat = format!("chain out {{ type nat hook postrouting priority srcnat; oifname {uplink} masquerade fully-random; }}");
+        let firewall = format!("chain in {{ type filter hook forward priority filter; iifname {uplink} ct state new drop; }}");
+        self.run("nft", &["-f", "-"], &format!("table ip nat {{\n{nat}\n{firewall}\n}}\n"));
+    }
+
+    /// Deletes the mesh's interfaces. Each `wireguard-go` then ends, which would otherwise keep the namespace alive.
+    pub fn end_wireguard(&self) {
+        let links = self.run("ip", &["-brief", "link"], "");
+        for link in links.split_whitespace().filter(|word| word.starts_with("wheelhousewg")) {
+            // Its process may be ending, and take it along.
+            let _ = Command::new("ip").args(["-n", &self.name, "link", "del", link]).stderr(Stdio::null()).status();
+        }
+    }
+
     /// A datagram socket inside.
     pub fn datagrams(&self, local: &str) -> UdpSocket {
         let socket = self.enter(|| UdpSocket::bind(local)).expect("a free port");
         socket.set_read_timeout(Some(SILENCE)).expect("a timeout above zero");
         socket
+    }
+}
+
+/// Looks for a text in every packet on every link of a namespace, until it is dropped.
+pub struct Capture(Arc<[AtomicU32; 2]>);
+
+impl Capture {
+    pub fn start(namespace: &Namespace, text: &'static str) -> Self {
+        let socket = namespace.enter(|| rustix::net::socket(AddressFamily::PACKET, SocketType::RAW, Some(eth::ALL))).expect("root may capture");
+        sockopt::set_socket_recv_buffer_size_force(&socket, 32 << 20).or_else(|_| sockopt::set_socket_recv_buffer_size(&socket, 32 << 20)).expect("a buffer");
+        sockopt::set_socket_timeout(&socket, sockopt::Timeout::Recv, Some(SILENCE)).expect("a timeout above zero");
+        let counts = Arc::<[AtomicU32; 2]>::default();
+        let shared = Arc::downgrade(&counts);
+        std::thread::spawn(move || {
+            let mut packet = vec![0; 1 << 16];
+            while let Some(counts) = shared.upgrade() {
+                let Ok(length) = rustix::io::read(&socket, &mut packet[..]) else { continue };
+                let has_text = packet[..length].windows(text.len()).any(|window| window == text.as_bytes());
+                counts[usize::from(has_text)].fetch_add(1, Ordering::Relaxed);
+            }
+        });
+        Self(counts)
+    }
+
+    /// The packets that had the text.
+    pub fn matches(&self) -> u32 {
+        self.0[1].load(Ordering::Relaxed)
+    }
+
+    /// The other packets.
+    pub fn others(&self) -> u32 {
+        self.0[0].load(Ordering::Relaxed)
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! cargo run --example local -- --listen 127.0.0.1:16443 --kubeconfig /tmp/local.kubeconfig [--version v1.36] [--controllers a,b,-c] [--pod-port PORT]
-//!     [--egress-allow HOST:PORT] [--scheduler [--scoring MostAllocated]] [--codec]
+//!     [--egress-allow HOST:PORT] [--ipv6-services CIDR] [--scheduler [--scoring MostAllocated]] [--codec]
 //! ```
 //!
 //! It is for playing recorded answers and for trying `kubectl` by hand; the product's process is the host.
@@ -81,6 +81,9 @@ async fn main() -> anyhow::Result<()> {
     let server = ApiServer::new(config, store.clone(), shared, security);
     version::found(&server, minor).await?;
     bootstrap::run(&server).await?;
+    if has("--ipv6-services") {
+        bootstrap::add_ipv6_services(&server, wheelhouse_base::cidr::parse(&flag("--ipv6-services", "")).context("--ipv6-services")?).await?;
+    }
     // The recordings come from a server whose first revisions are compacted.
     store.commit(Command::Compact { revision: store.snapshot().revision() - 1 }).await?;
 

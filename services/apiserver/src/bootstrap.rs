@@ -7,8 +7,10 @@
 //! The policy comes first, since everything else is authorized by it once others run; these writes themselves act as the server's own user.
 
 mod add_ons;
+mod encryption;
 mod essentials;
 mod flow_defaults;
+mod ipv6;
 mod pod_ranges;
 
 use std::sync::Arc;
@@ -27,8 +29,10 @@ use wheelhouse_mvcc::{Snapshot, Txn};
 use wheelhouse_runtime::boxed::BoxFuture;
 use wheelhouse_schema::Minor;
 
+pub use self::encryption::{Published, published_encryption};
 pub use self::essentials::EssentialsController;
 pub use self::flow_defaults::FlowDefaultsController;
+pub use self::ipv6::add_ipv6_services;
 pub use self::pod_ranges::publish_pod_ranges;
 use crate::config::Config;
 use crate::connection::InProcess;
@@ -91,6 +95,9 @@ pub fn run(server: &Arc<ApiServer>) -> BoxFuture<'_, Result<(), BootstrapError>>
         bootstrap.node_network().await?;
         bootstrap.cluster_info().await?;
         bootstrap.service_range().await?;
+        if let Some(ranges) = server.ipv6_ranges() {
+            add_ipv6_services(server, ranges.services).await?;
+        }
         bootstrap.add_ons().await;
         bootstrap.kubernetes_service().await
     })
@@ -251,7 +258,7 @@ impl<'a> Bootstrap<'a> {
 
     /// `kube-system/wheelhouse-network`: what nodes set their network parts up with. It is made once; [`publish_pod_ranges`] adds to it.
     async fn node_network(&self) -> Result<(), BootstrapError> {
-        let Some(object) = essentials::node_network(&self.server.config) else { return Ok(()) };
+        let Some(object) = essentials::node_network(self.server) else { return Ok(()) };
         self.ensure("", "v1", "configmaps", "kube-system", &object).await
     }
 

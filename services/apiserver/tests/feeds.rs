@@ -119,8 +119,10 @@ async fn subscribers_share_the_bytes_of_slim_changes_and_get_no_heartbeats() {
     let created = create(&h, "b").await.to_string();
     let (frame, events) = one.next().await;
     assert_eq!(frame.as_ptr(), two.next().await.0.as_ptr());
-    let slim =
-        json!({"kind": "Node", "apiVersion": "v1", "metadata": {"name": "b", "resourceVersion": created}, "spec": {}, "status": status("192.0.2.1")});
+    let born = h.get("/api/v1/nodes/b").await.body["metadata"]["creationTimestamp"].clone();
+    let metadata = json!({"name": "b", "resourceVersion": created, "creationTimestamp": born});
+    let spec = json!({"taints": [{"key": "node.kubernetes.io/not-ready", "effect": "NoSchedule"}]});
+    let slim = json!({"kind": "Node", "apiVersion": "v1", "metadata": metadata, "spec": spec, "status": status("192.0.2.1")});
     assert_eq!((events.len(), &events[0]), (2, &json!({"type": "ADDED", "object": slim})));
 
     create(&h, "c").await;

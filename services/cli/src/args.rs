@@ -236,6 +236,9 @@ pub enum Cluster {
         /// Address of the cluster's DNS Service. Defaults to the tenth of the Service range.
         #[arg(long, value_name = "IP", conflicts_with = "from")]
         dns: Option<String>,
+        /// Give pods and Services IPv6 addresses too, from a random unique local range. To choose the ranges, set ipv6CIDRs instead.
+        #[arg(long, conflicts_with = "from")]
+        dual_stack: bool,
         /// Accept connections only from these addresses and CIDRs. Defaults to all, and for a clone to its source's.
         #[arg(long, value_name = "CIDR[,CIDR]", value_delimiter = ',')]
         allow: Vec<String>,
@@ -284,6 +287,8 @@ pub enum Cluster {
     Extend(crate::commands::expiry::Options),
     /// Show what a cluster's next maintenance window will do, and what the last one did.
     Maintenance(ClusterName),
+    /// Show how a cluster's nodes reach each other's pods, and which paths fail.
+    Paths(crate::commands::paths::Options),
     /// Change the number of control-plane replicas.
     Scale {
         /// Name of the cluster.

@@ -26,7 +26,7 @@ use wheelhouse_kinds::autoscaling::horizontalpodautoscaler::reconcile::Autoscale
 use wheelhouse_kinds::core::node::reconcile::NodeIpamController;
 use wheelhouse_kinds::fleet::cluster::Member;
 use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
-use wheelhouse_kinds::fleet::cluster::settings::table::{HPA_SYNC_PERIOD, SCHEDULER_SCORING};
+use wheelhouse_kinds::fleet::cluster::settings::table::{HPA_SYNC_PERIOD, IPV6_CIDRS, POD_ENCRYPTION, SCHEDULER_SCORING};
 use wheelhouse_kinds::fleet::{Cluster, GROUP, SYSTEM_NAMESPACE, VERSION};
 use wheelhouse_kinds::reconciler::AnyReconciler;
 use wheelhouse_kinds::time::micro_time;
@@ -103,7 +103,8 @@ impl LeaderContext {
     /// them, so that a full disk does not keep them from their deletions.
     async fn serve(&self, is_new: bool) {
         let mut orders = self.replica.orders();
-        let mut published = orders.borrow().additional_pod_cidrs.clone();
+        let mut settings = self.replica.settings.subscribe();
+        let mut published = self.all_pod_cidrs();
         let refresh = !is_new && has_first_objects(&self.replica.store.snapshot(), &self.replica.id.cluster);
         if !refresh {
             self.first_objects().await;
@@ -114,15 +115,24 @@ impl LeaderContext {
                 tokio::time::sleep(Duration::from_millis(REFRESH_DELAY_MILLIS.0 + jitter)).await;
                 self.first_objects().await;
             }
-            while let Ok(ranges) = orders.wait_for(|now| now.additional_pod_cidrs != published).await.map(|now| now.additional_pod_cidrs.clone()) {
-                published = ranges;
-                Box::pin(self.first_objects()).await;
+            loop {
+                let ranges = self.all_pod_cidrs();
+                if ranges != std::mem::replace(&mut published, ranges.clone()) {
+                    Box::pin(self.first_objects()).await;
+                }
+                tokio::select! {
+                    Ok(()) = orders.changed() => {}
+                    Ok(()) = settings.changed() => {}
+                    else => return,
+                }
             }
         };
         let controlling = async {
             let mut orders = self.replica.orders();
             let mut settings = self.replica.settings.subscribe();
-            let parameters = |settings: &ClusterSettings| (settings.read(&HPA_SYNC_PERIOD), settings.read(&SCHEDULER_SCORING));
+            let parameters = |settings: &ClusterSettings| {
+                (settings.read(&HPA_SYNC_PERIOD), settings.read(&SCHEDULER_SCORING), settings.read(&IPV6_CIDRS), settings.read(&POD_ENCRYPTION))
+            };
             // Releasing a held cluster restarts the controllers, and so do a new pod range, other parameters and another minor.
             loop {
                 let started_with = parameters(&settings.borrow_and_update());
@@ -141,6 +151,7 @@ impl LeaderContext {
         tokio::select! {
             () = refreshing => {}
             () = controlling => {}
+            () = crate::pod_encryption::lower_when_confirmed(|| self.client(), &self.host.system, &self.replica) => {}
             () = wheelhouse_fleet::agent_upgrade::run(|| self.client(), self.replica.settings.subscribe()) => {}
         }
     }
@@ -256,7 +267,7 @@ impl LeaderContext {
     async fn bootstrap(&self) -> Result<(), FirstObjectsError> {
         kubernetes::run(&self.replica.server).await?;
         let client = self.client().identity(Identity::loopback()).user_agent("wheelhouse-host");
-        kubernetes::publish_pod_ranges(&client, &self.replica.pod_cidrs()).await?;
+        kubernetes::publish_pod_ranges(&client, &self.all_pod_cidrs()).await?;
         self.publish(&client).await?;
         if !self.is_system() {
             return ensure_all(&client, fleet::hosted_cluster()).await;
@@ -297,7 +308,13 @@ impl LeaderContext {
         for error in self.replica.pod_cidrs().iter().skip(1).filter_map(|range| controller.add(range).err()) {
             tracing::error!(cluster = %self.replica.id.cluster, %error, "skipped an invalid pod CIDR");
         }
-        controller
+        controller.with_ipv6(self.replica.settings.borrow().read(&IPV6_CIDRS).0.map(|ranges| ranges.pods))
+    }
+
+    /// The IPv4 ranges in their order, and then the IPv6 range.
+    fn all_pod_cidrs(&self) -> Vec<String> {
+        let ipv6 = self.replica.settings.borrow().read(&IPV6_CIDRS).0;
+        self.replica.pod_cidrs().into_iter().chain(ipv6.map(|ranges| ranges.pods.to_string())).collect()
     }
 
     /// Tells who leads by the Leases that people and tools look at. Written once for each leadership and never renewed: nothing elects by them.
@@ -358,7 +375,7 @@ impl LeaderContext {
             }
         }
         reconcilers.push(Arc::new(kubernetes::FlowDefaultsController));
-        reconcilers.push(Arc::new(kubernetes::EssentialsController { server: Arc::clone(&self.replica.server), pod_ranges: self.replica.pod_cidrs() }));
+        reconcilers.push(Arc::new(kubernetes::EssentialsController { server: Arc::clone(&self.replica.server), pod_ranges: self.all_pod_cidrs() }));
         reconcilers.retain(|r| self.host.controllers.takes(&**r));
         let store: Arc<dyn Store> = Arc::new(self.replica.store.clone());
         Controllers {

@@ -34,6 +34,7 @@ pub mod node_peers;
 pub mod peer_calls;
 pub mod peers;
 pub mod plan;
+mod pod_encryption;
 pub mod process;
 pub mod program;
 pub mod registration;

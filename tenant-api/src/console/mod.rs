@@ -52,6 +52,7 @@ mod nodes;
 mod notifications;
 mod overview;
 mod parts;
+mod paths;
 mod rollout;
 mod search;
 mod services;
@@ -116,6 +117,7 @@ pub fn router() -> Router<App> {
         .route("/clusters/{name}/nodes", Cluster(Viewer), get(nodes::page))
         .route("/clusters/{name}/maintenance", Cluster(Viewer), get(maintenance::page))
         .route("/clusters/{name}/extend", Cluster(Admin), post(maintenance::extend))
+        .route("/clusters/{name}/paths", Cluster(Viewer), get(paths::page))
         .route("/clusters/{name}/agents", Cluster(Viewer), get(agents::page))
         .route("/clusters/{name}/agents", Cluster(Admin), post(agents::submit))
         .route("/clusters/{name}/new-node-group", Cluster(Admin), get(node_groups::page).post(node_groups::submit))

@@ -34,11 +34,15 @@ pub struct NewCluster {
     addresses: String,
     #[serde(default, rename = "ttlSeconds")]
     ttl: String,
+    #[serde(default)]
+    families: String,
     #[serde(flatten)]
     settings: Typed,
 }
 
 const FIELDS: [&str; 8] = ["name", "replicas", "version", "allowedAddresses", "ttlSeconds", "network.podCIDR", "network.serviceCIDR", "network.dns"];
+
+const DUAL_STACK: &str = "dual-stack";
 
 const TTL_HINT: &str = "The cluster is then deleted with all its volumes. If empty, the account's default applies, if it has one.";
 
@@ -62,12 +66,13 @@ fn view(token: &str, offered: &[Version], fields: &NewCluster, problem: Option<&
             (choice("version", "Kubernetes version", &versions, version, problem))
             (field(&addresses, problem))
             (ttl_field("ttlSeconds", "Time to live", TTL_HINT, &fields.ttl, problem))
-            details.more open[network_wrong] {
+            details.more open[network_wrong || fields.families == DUAL_STACK] {
                 summary { "Network" }
                 p.hint { "You cannot change these later, but you can add pod ranges. Leave them empty to use the defaults." }
                 (field(&network("network.podCIDR", "Pod CIDR", &fields.pod_cidr, DEFAULT_POD_CIDR), problem))
                 (field(&network("network.serviceCIDR", "Service CIDR", &fields.service_cidr, DEFAULT_SERVICE_CIDR), problem))
                 (field(&network("network.dns", "Cluster DNS IP", &fields.dns, DEFAULT_DNS), problem))
+                (choice("families", "IP families", &[("", "IPv4"), (DUAL_STACK, "IPv4 and IPv6 (dual-stack)")], &fields.families, problem))
             }
             (named_settings::for_new_cluster(&fields.settings, problem))
             div.buttons { button.primary type="submit" { "Create cluster" } a.button href="/clusters" { "Cancel" } }
@@ -109,7 +114,11 @@ pub async fn submit(form: Submitted<Session, NewCluster>) -> Result<Response, Pr
         list = addresses_of_namesake(&session.caller, fields.name.trim()).await?;
     }
     let made = async {
-        let (settings, ttl_seconds) = (named_settings::given(&fields.settings)?, typed_seconds("ttlSeconds", &fields.ttl)?);
+        let (mut settings, ttl_seconds) = (named_settings::given(&fields.settings)?, typed_seconds("ttlSeconds", &fields.ttl)?);
+        if fields.families == DUAL_STACK {
+            // A form that is sent twice must be the same request.
+            settings.make_dual_stack(once.token.as_bytes());
+        }
         let extras = clusters::Extras { settings, allowed_addresses: Some(list), public_issuer: None, ttl_seconds };
         clusters::make_empty(&session.app, &session.caller, fields.request(), extras, &once.idempotency()).await
     };

@@ -99,6 +99,7 @@ fn view(page: &ClusterPage<'_>, nodes: &Result<Items<Row>, Problem>, groups: &Re
                 }
             }
             p { a href={ (base) "/agents" } { "Agents and their upgrades" } }
+            p { a href={ (base) "/paths" } { "Paths between nodes, and their encryption" } }
             @if let Ok(nodes) = nodes { (more(&path, nodes.next.as_deref())) }
         }
         (section(cluster, groups, token))

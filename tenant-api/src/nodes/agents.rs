@@ -8,6 +8,7 @@ use futures::future::join_all;
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ListMeta;
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_kinds::fleet::cluster::settings::Record;
 use wheelhouse_pki::ClusterBundle;
@@ -79,12 +80,13 @@ pub async fn nodes(app: &App, caller: &Caller, cluster: &Cluster) -> Result<Vec<
     list(&ClusterReader::open(app, caller, cluster).await?).await
 }
 
-async fn list(reader: &ClusterReader) -> Result<Vec<AgentNode>, Problem> {
+/// All Nodes, each reduced to a `T` as it is decoded.
+pub(super) async fn list<T: DeserializeOwned>(reader: &ClusterReader) -> Result<Vec<T>, Problem> {
     let mut nodes = Vec::new();
     let mut next = String::new();
     for _ in 0..MAX_PAGES {
         let query = serde_urlencoded::to_string([("limit", "250"), ("continue", next.as_str())]).unwrap_or_default();
-        let page: List<AgentNode> = reader.json(&format!("/api/v1/nodes?{query}"), JSON).await?;
+        let page: List<T> = reader.json(&format!("/api/v1/nodes?{query}"), JSON).await?;
         nodes.extend(page.items);
         next = page.metadata.continue_.unwrap_or_default();
         if next.is_empty() {

@@ -2,4 +2,5 @@
 
 pub mod agents;
 pub mod node_group_scaling;
+pub mod paths;
 pub mod providers;

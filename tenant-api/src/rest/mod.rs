@@ -168,6 +168,8 @@ pub(crate) fn all() -> Vec<Route> {
         delete("/v1/clusters/{name}/node-groups/{group}/roll", 202, node_groups::cancel_roll)
             .named("cancelNodeGroupRoll", "Keep the machines that a roll has not replaced yet").needs(Cluster(Admin)),
 
+        get("/v1/clusters/{name}/paths", crate::nodes::paths::get).named("getPaths", "Get how the nodes reach each other's pods")
+            .needs(Cluster(Viewer)),
         get("/v1/clusters/{name}/agents", crate::nodes::agents::get).named("getAgents", "Get each node's agent, and the offered builds")
             .needs(Cluster(Viewer)),
         post("/v1/clusters/{name}/agents", 202, crate::nodes::agents::post).named("upgradeAgents", "Upgrade the nodes' agents in place")

@@ -201,7 +201,7 @@ macro_rules! queries {
     };
 }
 
-queries!(Page => PageQuery, Wait => WaitQuery, MetricsQuery => MetricsQuery, MonthQuery => MonthQuery);
+queries!(Page => PageQuery, Wait => WaitQuery, MetricsQuery => MetricsQuery, MonthQuery => MonthQuery, types::PathsQuery => types::PathsQuery);
 queries!(ClaimQuery => ClaimQuery, AuditQuery => AuditQuery, CreatorQuery => CreatorQuery, UserQuery => UserQuery, OptionalPage => OptionalPage);
 
 impl<T: ToSchema> Part for Sent<T> {

@@ -60,6 +60,11 @@ pub trait Allocator: Sync {
         false
     }
 
+    /// Like a create, for an imported object, which must get no more than it has. Only the reservations of the result count.
+    fn adopt(&self, imported: &mut Value, cx: ClusterContext<'_>) -> ApiResult<Vec<Reservation>> {
+        self.allocate(imported, None, cx)
+    }
+
     /// Releases what a removed object held.
     fn release(&self, _old: &Value) -> Vec<Reservation> {
         Vec::new()

@@ -3,6 +3,7 @@
 //! ```text
 //! every 5 s, from a namespace that is attached like a pod    a name, a Service, a pod ──▶ NotReady, NetworkUnavailable
 //!                                                            another node ──────────────▶ NetworkDegraded
+//!                                                            each other node in turn ───▶ PeersUnreachable
 //! at the start, when a pod's fails or stalls, every 15 min   a sandbox ─────────────────▶ NetworkUnavailable; NotReady only if no pod runs
 //! ```
 //!
@@ -10,9 +11,12 @@
 //! while the control plane serves what the check depends on. Another CNI plugin's network is that plugin's to check.
 
 mod neighbours;
+mod peers;
 mod pods;
 mod streak;
 
+use std::fs::File;
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::watch;
@@ -22,11 +26,12 @@ use wheelhouse_cni::daemon::Report;
 use wheelhouse_kubelet::Kubelet;
 use wheelhouse_kubelet::node::pod_check::{Outcome, PodCheck};
 use wheelhouse_net::MissingFeature;
+use wheelhouse_tenant_types::mesh::MESH_FAULT;
 use wheelhouse_tunnel::API_PORT;
 
 use self::neighbours::Neighbours;
 use self::pods::{Pods, Verdict};
-use crate::conditions::{DEGRADED, Finding, UNAVAILABLE};
+use crate::conditions::{DEGRADED, Finding, PEERS, UNAVAILABLE};
 use crate::layout::{Layout, NodeFile};
 use crate::pod_probe::PodProbe;
 use crate::{changes, ports};
@@ -58,14 +63,22 @@ impl Health<'_> {
     /// Never returns.
     pub async fn run(self) {
         let (degraded, unavailable) = (watch::Sender::new(None), watch::Sender::new(None));
+        let (unreachable, namespace) = (watch::Sender::new(None), watch::Sender::new(None));
         tokio::join!(
             DEGRADED.keep(self.client, &self.file.node_name, degraded.subscribe()),
             UNAVAILABLE.keep(self.client, &self.file.node_name, unavailable.subscribe()),
-            self.check(&degraded, &unavailable),
+            PEERS.keep(self.client, &self.file.node_name, unreachable.subscribe()),
+            peers::check(&self.file.node_name, &self.report, &namespace, |findings| publish(&unreachable, findings)),
+            self.check(&degraded, &unavailable, &namespace),
         );
     }
 
-    async fn check(&self, degraded: &watch::Sender<Option<Vec<Finding>>>, unavailable: &watch::Sender<Option<Vec<Finding>>>) {
+    async fn check(
+        &self,
+        degraded: &watch::Sender<Option<Vec<Finding>>>,
+        unavailable: &watch::Sender<Option<Vec<Finding>>>,
+        namespace: &watch::Sender<Option<Arc<File>>>,
+    ) {
         let (mut pods, mut neighbours) = (Pods::new(self), Neighbours::new(self.client));
         let (mut reports, started) = (self.report.clone(), Instant::now());
         let has_network = self.layout.attaches_pods(self.file);
@@ -75,6 +88,11 @@ impl Health<'_> {
         loop {
             let report = reports.borrow_and_update().clone();
             let verdict = if has_network { pods.check(&report).await } else { Some(Verdict::Work) };
+            let verdict = match (verdict, &report.refusal) {
+                (Some(Verdict::Work), Some(refusal)) => Some(Verdict::CannotStart(refusal.clone())),
+                (verdict, _) => verdict,
+            };
+            namespace.send_replace(pods.working_namespace());
             let mut findings = self.static_findings(&report, started);
             if let Some(verdict) = verdict {
                 self.announce(verdict, unavailable);
@@ -107,7 +125,9 @@ impl Health<'_> {
 
     /// What needs no packet to be known.
     fn static_findings(&self, report: &Report, started: Instant) -> Vec<Finding> {
-        let mut findings: Vec<Finding> = self.missing.iter().map(Finding::from).collect();
+        // First, because the condition has the reason of its first finding, by which `wheelhouse cluster paths` selects it.
+        let mesh = report.mesh_faults.iter().map(|fault| Finding { reason: MESH_FAULT, message: fault.clone() });
+        let mut findings: Vec<Finding> = mesh.chain(self.missing.iter().map(Finding::from)).collect();
         let mut add = |reason, message| findings.push(Finding { reason, message });
         for conflict in report.conflicts.iter().take(MAX_CONFLICTS) {
             add("RouteConflict", format!("{conflict}, which keeps those addresses"));

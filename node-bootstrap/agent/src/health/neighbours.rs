@@ -13,6 +13,7 @@ use k8s_openapi::api::core::v1::Node;
 use tokio::time::{Instant, timeout};
 use wheelhouse_client::Client;
 use wheelhouse_cni::daemon::NodeNetwork;
+use wheelhouse_tenant_types::mesh::PLAIN_ADVICE;
 
 use super::streak::Streak;
 use crate::conditions::Finding;
@@ -85,6 +86,5 @@ fn answers(address: IpAddr) -> bool {
 }
 
 fn finding(names: &[String]) -> Finding {
-    let advice = "join all nodes with --always-tunnel, and allow UDP port 8472 between the nodes, without NAT";
-    Finding { reason: "OtherNodesUnreachable", message: format!("pods cannot reach the pod network of {}; {advice}", names.join(", ")) }
+    Finding { reason: "OtherNodesUnreachable", message: format!("pods cannot reach the pod network of {}; {PLAIN_ADVICE}", names.join(", ")) }
 }

@@ -334,6 +334,7 @@ mod tests {
 
     fn network() -> ClusterNetwork {
         ClusterNetwork {
+            pod_encryption: None,
             pods: vec!["10.244.0.0/16".into()],
             spare_pods: vec!["10.245.0.0/16".into()],
             services: vec!["10.96.0.0/16".into()],

@@ -42,9 +42,13 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The agent serves meanwhile, so it can wait for a large cluster's zone to load.
 const STAND_IN_TIMEOUT: Duration = Duration::from_secs(30);
 
+pub(crate) fn is_on_trial(layout: &Layout) -> bool {
+    launch::open(layout).state.trial.is_some()
+}
+
 /// Returns once no build is on trial.
 pub async fn trial_ended(layout: &Layout) {
-    while launch::open(layout).state.trial.is_some() {
+    while is_on_trial(layout) {
         sleep(POLL_INTERVAL).await;
     }
 }

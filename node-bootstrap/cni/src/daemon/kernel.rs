@@ -6,12 +6,14 @@ use std::net::IpAddr;
 
 use serde_json::{Value, json};
 use wheelhouse_net::{Chain, Cidr, Family, Ruleset, Set};
+use wheelhouse_tenant_types::mesh::PodEncryption;
 
 use crate::BRIDGE;
 use crate::daemon::fabric::{self, Fabric, NodeNetwork, PROTOCOL, TUNNEL};
-use crate::daemon::own_routes::Routes;
+use crate::daemon::mesh::{self, Facts, Outcome, Settings, Tunnel};
+use crate::daemon::own_routes::{LOW_PRIORITY, Routes};
 use crate::daemon::{Config, NetworkError, conflist, firewall, mtu};
-use crate::plugin::{HOST_PORTS, HOST_PREFIX, ensure_bridge, is_host_interface, port_lines};
+use crate::plugin::{HOST_PORTS, HOST_PREFIX, ensure_bridge, forward_ipv6, is_host_interface, port_lines};
 use crate::programs::{ProgramError, Programs};
 
 /// The table that hides pods' addresses from the outside.
@@ -44,12 +46,33 @@ pub struct Applied {
     pub conflicts: Vec<String>,
     /// The nodes of those pod CIDRs.
     pub unrouted: Vec<String>,
+    pub mesh: Outcome,
+}
+
+/// The pod ranges that must be unreachable except through the mesh.
+fn fenced(pod_ranges: &[Cidr], settings: &Settings) -> Vec<Cidr> {
+    let has_ipv6 = has_ipv6();
+    let is_fenced = |range: &&Cidr| settings.encryption == PodEncryption::Required && (has_ipv6 || range.family() == Family::V4);
+    pod_ranges.iter().filter(is_fenced).copied().collect()
+}
+
+/// Needs no Nodes, so that after a reboot nothing leaves in plain text before they are listed.
+pub fn fence(pod_ranges: &[Cidr], settings: &Settings) -> Result<(), ProgramError> {
+    let (here, ranges) = (Programs::here(), fenced(pod_ranges, settings));
+    if ranges.is_empty() { Ok(()) } else { here.ip(&Routes::read(&here)?.fence_lines(&ranges)) }
+}
+
+/// A machine without IPv6 may be a node of a cluster that has become dual-stack. It would refuse the routes to the other nodes' IPv6 pods.
+fn has_ipv6() -> bool {
+    std::fs::read_to_string("/proc/sys/net/ipv6/conf/default/disable_ipv6").is_ok_and(|value| value.trim() == "0")
 }
 
 /// Makes bridge, tunnel and routes what `me` and `others` ask for, except where they would take over a route of the machine.
-pub fn apply(me: &NodeNetwork, others: &[NodeNetwork], config: &Config) -> Result<Applied, NetworkError> {
+pub fn apply(me: &NodeNetwork, others: &[NodeNetwork], config: &Config, facts: &Facts<'_>, tunnel: &mut Tunnel) -> Result<Applied, NetworkError> {
     let here = Programs::here();
     let routes = Routes::read(&here)?;
+    let fenced = fenced(&config.cluster_cidrs, facts.settings);
+    here.ip(&routes.fence_lines(&fenced))?;
     let conflict = |node: &NodeNetwork, pods: &Cidr| {
         routes.conflict(pods, &config.cluster_cidrs).map(|route| format!("the pod CIDR {pods} of node {} overlaps {route}", node.name))
     };
@@ -61,8 +84,23 @@ pub fn apply(me: &NodeNetwork, others: &[NodeNetwork], config: &Config) -> Resul
         let _ = std::fs::remove_file(config.cni_directory.join(FILE));
         return Err(NetworkError::Overlap(conflict));
     }
+    let mtu = mtu::choose(config.mtu, me, &shown);
+    let mut mesh = tunnel.sync(facts, &shown, mtu, |address| routes.leads_to(address));
+    let plain: Vec<NodeNetwork> = others.iter().filter(|node| !mesh.not_plain.contains(&node.name)).cloned().collect();
+    let mut fabric = fabric::plan(me, &plain, &links(&shown, None, &me.addresses), config.routing);
+    // A relay that joined before its cluster became dual-stack has no IPv6 pods, and must still forward the others' traffic.
+    let relays_ipv6 = facts.me.is_relay && mesh.routes.keys().any(|destination| destination.family() == Family::V6);
+    fabric.routes.append(&mut mesh.routes);
+    if !has_ipv6() {
+        mesh.warning = relays_ipv6.then_some("this relay forwards no IPv6, because the machine has turned IPv6 off");
+        fabric.routes.retain(|destination, _| destination.family() == Family::V4);
+        fabric.neighbours.retain(|hop, _| hop.is_ipv4());
+    } else if me.pod_cidrs.iter().any(|pods| pods.family() == Family::V6) {
+        // The machine may have no IPv6 route, without which its own programs cannot even send to a Service.
+        let services = facts.settings.service_cidrs.iter().filter(|range| range.family() == Family::V6);
+        fabric.routes.extend(services.map(|range| (*range, format!("dev {BRIDGE} {LOW_PRIORITY}"))));
+    }
     let (mut conflicts, mut unrouted) = (Vec::new(), Vec::new());
-    let mut fabric = fabric::plan(me, others, &links(&shown, None, &me.addresses), config.routing);
     for (node, pods) in others.iter().flat_map(|node| node.pod_cidrs.iter().map(move |pods| (node, pods))) {
         if let Some(conflict) = conflict(node, pods) {
             fabric.routes.remove(pods);
@@ -70,7 +108,6 @@ pub fn apply(me: &NodeNetwork, others: &[NodeNetwork], config: &Config) -> Resul
             unrouted.push(node.name.clone());
         }
     }
-    let mtu = mtu::choose(config.mtu, me, &shown);
     for link in shown.as_array().into_iter().flatten().filter(|link| link["mtu"] != mtu) {
         if let Some(name @ (BRIDGE | TUNNEL)) = link["ifname"].as_str() {
             // The kernel refuses an MTU that the tunnel's link cannot carry; routes matter more.
@@ -80,16 +117,24 @@ pub fn apply(me: &NodeNetwork, others: &[NodeNetwork], config: &Config) -> Resul
         }
     }
     ensure_bridge(&me.pod_cidrs, mtu)?;
+    if relays_ipv6 {
+        forward_ipv6(&here)?;
+    }
     ensure_gateways(&here, &me.pod_cidrs)?;
     reattach_pods(&here, &shown);
     let is_replaced = ensure_tunnel(&here, &fabric, mtu)?;
     // A tunnel that was replaced has taken its routes along.
-    let present = if is_replaced { Routes::read(&here)? } else { routes }.without_unchanged(&mut fabric.routes);
-    here.ip(&fabric.route_lines(&present))?;
+    let routes = if is_replaced || mesh.has_new_link { Routes::read(&here)? } else { routes };
+    let unfence = routes.unfence_lines(&fenced);
+    let present = routes.without_unchanged(&mut fabric.routes);
+    here.ip(&(fabric.route_lines(&present) + &unfence))?;
+    if facts.settings.encryption == PodEncryption::Off {
+        here.ip(&mesh::names(&shown).map(|name| format!("link del {name}\n")).collect::<String>())?;
+    }
     if fabric.tunnel.is_some() {
         here.bridge(&fabric.forwarding_lines(&present_forwarding(&here)?))?;
     }
-    Ok(Applied { mtu, conflicts, unrouted })
+    Ok(Applied { mtu, conflicts, unrouted, mesh })
 }
 
 /// Networks that contain one of `addresses`, on the link `name` or on any.
@@ -192,13 +237,15 @@ pub async fn remove() -> Result<(), NetworkError> {
 
 fn remove_links() -> Result<(), ProgramError> {
     let here = Programs::here();
-    let mut lines = String::new();
-    for destination in Routes::read(&here)?.ours.into_keys() {
+    let routes = Routes::read(&here)?;
+    let mut lines = routes.unfence_lines(&[]);
+    for destination in routes.ours.into_keys() {
         lines.push_str(&format!("route del {destination} proto {PROTOCOL}\n"));
     }
     let ports = here.ip_query(&["link", "show", "master", BRIDGE])?.unwrap_or_default();
     let ports = ports.as_array().into_iter().flatten().filter_map(|port| port["ifname"].as_str()).filter(|name| name.starts_with(HOST_PREFIX));
     let mut links: Vec<String> = ports.map(str::to_owned).collect();
+    links.extend(mesh::names(&here.ip_query(&["link", "show"])?.unwrap_or_default()).map(str::to_owned));
     for link in [TUNNEL, BRIDGE] {
         if here.ip_query(&["link", "show", "dev", link])?.is_some() {
             links.push(link.to_owned());

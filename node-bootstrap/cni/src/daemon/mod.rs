@@ -1,7 +1,7 @@
 //! The part that runs on: joins this node's pods with those of the others, and holds policies.
 //!
 //! ```text
-//! Nodes    -> own pod networks: bridge, masquerade, the runtime's configuration; other nodes: routes, tunnel
+//! Nodes    -> own pod networks: bridge, masquerade, the runtime's configuration; other nodes: routes, VXLAN or WireGuard
 //! Pods, Namespaces, NetworkPolicies -> one table of rules for each family
 //! ```
 //!
@@ -13,7 +13,9 @@ mod conflist;
 mod fabric;
 pub mod firewall;
 mod kernel;
+mod mesh;
 mod mtu;
+mod nodes;
 mod own_routes;
 mod owners;
 mod peers;
@@ -31,16 +33,18 @@ use tokio::sync::{mpsc, watch};
 use wheelhouse_client::informer::{Change, Resource, forward};
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_net::nft::{LoadedTable, NftError};
-use wheelhouse_net::{Cidr, Family, Feature, KernelSupport, Recheck};
+use wheelhouse_net::{Cidr, Family, KernelSupport, Recheck};
 use wheelhouse_runtime::{Stop, Tasks};
+pub use wheelhouse_tenant_types::mesh::PodEncryption;
 
 pub use fabric::{Fabric, NodeNetwork, Routing, plan as plan_fabric};
 pub(crate) use kernel::masquerade;
 pub use kernel::{FILE as CONFIG_FILE, remove};
+pub use mesh::Settings;
+use nodes::{Joiner, NodeFacts};
 use owners::Owners;
 use peers::{Peer, Peers};
-pub use report::Report;
-use tunnel_guard::with_tunnel_guard;
+pub use report::{PeerCheck, Report};
 
 use crate::gate::{self, Request};
 use crate::plugin::{address_owners, reopen_host_ports};
@@ -105,6 +109,7 @@ enum Event {
     Pod(Change<Pod>),
     Peer(Change<Peer>),
     PodRanges(Vec<Cidr>),
+    Settings(Settings),
     Namespace(Change<Namespace>),
     Policy(Change<NetworkPolicy>),
     Starting(Request),
@@ -131,10 +136,24 @@ pub async fn run_and_report(
     support: KernelSupport,
     client: Client,
     config: Config,
+    pod_ranges: watch::Receiver<Vec<Cidr>>,
+    report: watch::Sender<Report>,
+    stop: Stop,
+) {
+    run_with_settings(support, client, config, pod_ranges, watch::channel(Settings::default()).1, report, stop).await;
+}
+
+/// Like [`run_and_report`], in a cluster that may encrypt pod traffic or have IPv6 Services.
+pub async fn run_with_settings(
+    support: KernelSupport,
+    client: Client,
+    config: Config,
     mut pod_ranges: watch::Receiver<Vec<Cidr>>,
+    mut settings: watch::Receiver<Settings>,
     report: watch::Sender<Report>,
     mut stop: Stop,
 ) {
+    let joiner = Joiner::new(client.clone(), settings.borrow_and_update().clone());
     let tasks = Tasks::new("network");
     tasks.spawn("firewall", firewall::keep_open(pod_ranges.clone(), tasks.stop_signal()));
     let (sender, mut events) = mpsc::channel(CHANGES);
@@ -147,7 +166,13 @@ pub async fn run_and_report(
                 let _ = changes.send(Event::PodRanges(ranges)).await;
             }
         };
-        stopped.or(async { tokio::join!(following_peers, following_ranges) }).await;
+        let following_settings = async {
+            while settings.changed().await.is_ok() {
+                let settings = settings.borrow_and_update().clone();
+                let _ = changes.send(Event::Settings(settings)).await;
+            }
+        };
+        stopped.or(async { tokio::join!(following_peers, following_ranges, following_settings) }).await;
     });
     tasks.spawn_until_stopped("starting pods", gate::serve(config.data_directory.clone(), sender.clone(), Event::Starting));
     let on_this_node = ListOptions { field_selector: format!("spec.nodeName={}", config.node_name), ..ListOptions::default() };
@@ -155,7 +180,7 @@ pub async fn run_and_report(
     tasks.spawn_until_stopped(PODS.plural, forward(client.clone(), PODS, on_this_node, sender.clone(), Event::Pod));
     tasks.spawn_until_stopped(NAMESPACES.plural, forward(client.clone(), NAMESPACES, ListOptions::default(), sender.clone(), Event::Namespace));
     tasks.spawn_until_stopped(POLICIES.plural, forward(client.clone(), POLICIES, ListOptions::default(), sender, Event::Policy));
-    stop.or(Network::new(config, support, peers, report).drive(&mut events)).await;
+    stop.or(Network::new(config, support, joiner, peers, report).drive(&mut events)).await;
     tasks.stop(STOP_GRACE).await;
 }
 
@@ -166,7 +191,8 @@ struct Network {
     config: Config,
     support: KernelSupport,
     report: watch::Sender<Report>,
-    nodes: Option<Known<NodeNetwork>>,
+    nodes: Option<Known<NodeFacts>>,
+    joiner: Joiner,
     /// The pods of this node.
     pods: Option<Known<PodFacts>>,
     peers: Peers,
@@ -177,20 +203,19 @@ struct Network {
     owners: Owners,
     /// Pods that wait for their rules.
     starting: Vec<Request>,
-    masquerade: [LoadedTable; 2],
     rules: [LoadedTable; 2],
     fabric_is_stale: bool,
     rules_are_stale: bool,
 }
 
 impl Network {
-    fn new(config: Config, support: KernelSupport, peers: Peers, report: watch::Sender<Report>) -> Self {
-        let unknown = || [LoadedTable::unknown(), LoadedTable::unknown()];
+    fn new(config: Config, support: KernelSupport, joiner: Joiner, peers: Peers, report: watch::Sender<Report>) -> Self {
         Self {
             config,
             support,
             report,
             nodes: None,
+            joiner,
             pods: None,
             peers,
             has_inherited_rules: true,
@@ -198,18 +223,26 @@ impl Network {
             policies: None,
             owners: Owners::default(),
             starting: Vec::new(),
-            masquerade: unknown(),
-            rules: unknown(),
-            fabric_is_stale: false,
+            rules: [LoadedTable::unknown(), LoadedTable::unknown()],
+            fabric_is_stale: true,
             rules_are_stale: false,
         }
     }
 
     async fn drive(&mut self, events: &mut mpsc::Receiver<Event>) {
         let mut recheck = Recheck::every(RESYNC);
+        let mut tick = tokio::time::interval(mesh::TICK);
+        tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        self.sync().await;
         loop {
             let woken = tokio::select! {
                 event = events.recv() => Ok(event),
+                _ = tick.tick(), if self.joiner.settings.encryption != PodEncryption::Off => {
+                    if !self.joiner.tick(&self.config.node_name).await {
+                        continue;
+                    }
+                    Err(())
+                }
                 () = recheck.due() => Err(()),
                 () = tokio::time::sleep(RETRY), if self.fabric_is_stale || self.rules_are_stale => Err(()),
             };
@@ -236,7 +269,7 @@ impl Network {
     /// Marks what the kernel may have lost.
     async fn resync(&mut self) {
         self.fabric_is_stale = true;
-        for table in self.masquerade.iter_mut().chain(&mut self.rules) {
+        for table in self.joiner.masquerade.iter_mut().chain(&mut self.rules) {
             match table.verify().await {
                 Ok(false) => {}
                 Ok(true) => self.rules_are_stale = true,
@@ -253,8 +286,11 @@ impl Network {
     async fn sync(&mut self) {
         self.peers.stop_if_unused();
         if self.fabric_is_stale {
-            match self.join_nodes().await {
-                Ok(()) => self.fabric_is_stale = false,
+            match self.joiner.sync(&self.config, &self.support, self.nodes.as_ref()).await {
+                Ok(report) => {
+                    self.fabric_is_stale = false;
+                    report.map(|report| self.report.send_replace(report));
+                }
                 Err(error) => {
                     let source = std::error::Error::source(&error).map(|source| format!(": {source}")).unwrap_or_default();
                     let failure = format!("{error}{}", source.trim_end());
@@ -272,7 +308,7 @@ impl Network {
         for request in std::mem::take(&mut self.starting) {
             // Rules that fail to load hold back only the pods that they might select.
             let lacks_rules = self.rules_are_stale && self.has_policies(&request.key().0);
-            if self.can_plan(&request) && !lacks_rules {
+            if self.can_plan(&request) && !lacks_rules && self.report.borrow().refusal.is_none() {
                 let addresses = self.owners.addresses_of(&request.pod);
                 request.reply(addresses.iter().all(|address| self.pod_cidrs().iter().any(|cidr| cidr.contains(address))));
             } else if !request.is_expired() {
@@ -291,33 +327,11 @@ impl Network {
 
     fn pod_cidrs(&self) -> &[Cidr] {
         let me = self.nodes.as_ref().and_then(|nodes| nodes.get(&(String::new(), self.config.node_name.clone())));
-        me.map(|me| me.pod_cidrs.as_slice()).unwrap_or_default()
+        me.map(|me| me.network.pod_cidrs.as_slice()).unwrap_or_default()
     }
 
     fn has_policies(&self, namespace: &str) -> bool {
         self.policies.iter().flatten().any(|(key, _)| key.0 == namespace)
-    }
-
-    async fn join_nodes(&mut self) -> Result<(), NetworkError> {
-        let Some(nodes) = &self.nodes else { return Ok(()) };
-        let Some(me) = nodes.get(&(String::new(), self.config.node_name.clone())).filter(|me| !me.pod_cidrs.is_empty()).cloned() else {
-            return Ok(());
-        };
-        for (family, table) in Family::BOTH.into_iter().zip(&mut self.masquerade) {
-            if self.support.features(family).has(Feature::Masquerade) {
-                let rules = kernel::masquerade(family, &me.pod_cidrs, &self.config.cluster_cidrs);
-                table.load(with_tunnel_guard(rules, family, nodes.values())).await?;
-            }
-        }
-        let others: Vec<NodeNetwork> = nodes.values().cloned().collect();
-        let (config, own) = (self.config.clone(), me.clone());
-        // Programs are waited for on a thread for that; there is one call at a time.
-        let done = tokio::task::spawn_blocking(move || kernel::apply(&own, &others, &config)).await;
-        let applied = done.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))?;
-        kernel::write_configuration(&self.config, &me.pod_cidrs, applied.mtu)?;
-        let neighbours = report::neighbours(&me.name, nodes.values(), &applied.unrouted);
-        self.report.send_replace(Report { pod_cidrs: me.pod_cidrs, failure: None, conflicts: applied.conflicts, neighbours });
-        Ok(())
     }
 
     async fn enforce(&mut self) -> Result<(), NetworkError> {
@@ -349,11 +363,15 @@ impl Network {
 
     fn learn(&mut self, event: Event) {
         match event {
-            Event::Node(change) => self.fabric_is_stale |= learn(&mut self.nodes, change, |node| (key(&node.metadata), Some(NodeNetwork::of(&node)))),
+            Event::Node(change) => self.fabric_is_stale |= learn(&mut self.nodes, change, |node| (key(&node.metadata), Some(NodeFacts::of(&node)))),
             Event::Pod(change) => self.rules_are_stale |= learn(&mut self.pods, change, |pod| (key(&pod.metadata), PodFacts::of(&pod))),
             Event::Peer(change) => self.rules_are_stale |= self.peers.learn(change, &self.config.node_name),
             Event::PodRanges(ranges) => {
                 self.config.cluster_cidrs = ranges;
+                self.fabric_is_stale = true;
+            }
+            Event::Settings(settings) => {
+                self.joiner.settings = settings;
                 self.fabric_is_stale = true;
             }
             Event::Starting(request) => {

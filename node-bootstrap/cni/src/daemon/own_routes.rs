@@ -1,13 +1,19 @@
 //! The machine's own routes, which the pod network must neither replace nor hide.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use serde_json::Value;
+use wheelhouse_base::cidr::parse_or_address;
 use wheelhouse_net::Cidr;
 
 use crate::BRIDGE;
 use crate::daemon::fabric::{PROTOCOL, TUNNEL};
+use crate::daemon::mesh;
 use crate::programs::{ProgramError, Programs};
+
+/// Of a route that must not replace one of the machine's to the same destination.
+pub const LOW_PRIORITY: &str = "metric 4087";
 
 /// A route of the main table that this crate did not write.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,6 +30,8 @@ pub struct Route {
 pub struct Routes {
     /// The routes to other nodes, spelt as in [`super::fabric::Fabric::routes`].
     pub ours: BTreeMap<Cidr, String>,
+    /// The destinations of our routes of type `unreachable`.
+    pub fences: BTreeSet<Cidr>,
     foreign: Vec<Route>,
 }
 
@@ -40,17 +48,41 @@ impl Routes {
     fn extend(&mut self, shown: &Value) {
         let protocol = PROTOCOL.to_string();
         for route in shown.as_array().into_iter().flatten() {
-            let Some(destination) = route["dst"].as_str().and_then(|text| text.parse().ok()) else { continue };
-            let device = route["dev"].as_str().unwrap_or_default();
-            if route["protocol"] == protocol.as_str() {
-                let tunnel = (device == TUNNEL).then(|| format!("dev {TUNNEL}"));
-                let flags = route["flags"].as_array().into_iter().flatten().filter_map(Value::as_str);
-                let words = ["via", route["gateway"].as_str().unwrap_or_default()].into_iter().chain(tunnel.as_deref()).chain(flags);
-                self.ours.insert(destination, words.collect::<Vec<_>>().join(" "));
-            } else if ![BRIDGE, TUNNEL].contains(&device) {
-                self.foreign.push(Route { destination, device: device.to_owned(), is_connected: route["gateway"].is_null() && !device.is_empty() });
+            // `ip` prints a route to one address without a prefix length.
+            let Some(destination) = route["dst"].as_str().and_then(parse_or_address).map(Cidr::from) else { continue };
+            let (device, gateway) = (route["dev"].as_str().unwrap_or_default(), route["gateway"].as_str());
+            let is_our_device = [BRIDGE, TUNNEL].contains(&device) || device.starts_with(mesh::PREFIX);
+            if route["protocol"] != protocol.as_str() {
+                let is_connected = gateway.is_none() && !device.is_empty();
+                self.foreign.extend((!is_our_device).then(|| Route { destination, device: device.to_owned(), is_connected }));
+            } else if gateway.is_none() && !is_our_device {
+                self.fences.insert(destination);
+            } else {
+                let mut words: Vec<&str> = gateway.into_iter().flat_map(|gateway| ["via", gateway]).collect();
+                words.extend(["dev", device].into_iter().filter(|_| is_our_device));
+                words.extend(route["flags"].as_array().into_iter().flatten().filter_map(Value::as_str));
+                words.extend((device == BRIDGE).then_some(LOW_PRIORITY));
+                self.ours.insert(destination, words.join(" "));
             }
         }
+    }
+
+    /// Whether the machine has a route to this address apart from its default route.
+    pub fn leads_to(&self, address: &IpAddr) -> bool {
+        // A VPN takes over the default route with two halves.
+        self.foreign.iter().any(|route| route.destination.length() > 1 && route.destination.contains(address))
+    }
+
+    /// Lines of `ip` after which `ranges` are unreachable, unless a narrower route leads into them.
+    pub fn fence_lines(&self, ranges: &[Cidr]) -> String {
+        let missing = ranges.iter().filter(|range| !self.fences.contains(range));
+        missing.map(|range| format!("route replace unreachable {range} {LOW_PRIORITY} proto {PROTOCOL}\n")).collect()
+    }
+
+    /// Lines of `ip` that remove the fences around all but `ranges`.
+    pub fn unfence_lines(&self, ranges: &[Cidr]) -> String {
+        let surplus = self.fences.iter().filter(|range| !ranges.contains(range));
+        surplus.map(|range| format!("route del unreachable {range} proto {PROTOCOL}\n")).collect()
     }
 
     /// Takes the routes that are already right out of `wanted`, and returns the destinations of our other routes.
@@ -101,6 +133,24 @@ mod tests {
         };
         assert_eq!([0, 1, 2, 3, 17].map(conflict), [None, None, Some("tun0"), None, Some("eth1")]);
         assert_eq!(routes.without_unchanged(&mut BTreeMap::new()), ["10.244.1.0/24".parse().unwrap()].into());
+    }
+
+    #[test]
+    fn routes_to_single_addresses_and_fences_are_recognised() {
+        let cidr = |text: &str| text.parse::<Cidr>().unwrap();
+        let mut routes = Routes::default();
+        routes.extend(&json!([
+            {"dst": "172.16.0.3", "dev": "wheelhousewgABC", "protocol": "87", "flags": []},
+            {"type": "7", "dst": "10.244.0.0/16", "protocol": "87", "flags": []},
+            {"type": "7", "dst": "fd00::/48", "dev": "lo", "protocol": "87", "flags": []},
+            {"dst": "192.168.7.7", "gateway": "192.0.2.1", "dev": "eth0"},
+            {"dst": "128.0.0.0/1", "dev": "tun0"},
+        ]));
+        assert_eq!(routes.ours, [(cidr("172.16.0.3/32"), "dev wheelhousewgABC".to_owned())].into());
+        let ranges = [cidr("10.244.0.0/16"), cidr("10.8.0.0/16")];
+        assert_eq!(routes.fence_lines(&ranges), "route replace unreachable 10.8.0.0/16 metric 4087 proto 87\n");
+        assert_eq!(routes.unfence_lines(&ranges), "route del unreachable fd00::/48 proto 87\n");
+        assert_eq!([[192, 168, 7, 7], [172, 16, 0, 3]].map(|address| routes.leads_to(&address.into())), [true, false]);
     }
 
     #[test]

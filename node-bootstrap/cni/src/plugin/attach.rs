@@ -107,10 +107,14 @@ pub fn ensure_bridge(networks: &[Cidr], mtu: u32) -> Result<(), ProgramError> {
     }
     here.sysctl("ipv4/ip_forward", "1")?;
     if networks.iter().any(|network| network.first().is_ipv6()) {
-        keep_router_advertisements(&here)?;
-        here.sysctl("ipv6/conf/all/forwarding", "1")?;
+        forward_ipv6(&here)?;
     }
     Ok(())
+}
+
+pub fn forward_ipv6(here: &Programs) -> Result<(), ProgramError> {
+    keep_router_advertisements(here)?;
+    here.sysctl("ipv6/conf/all/forwarding", "1")
 }
 
 /// A link that forwards ignores router advertisements, and loses its default route, unless `accept_ra` is 2.

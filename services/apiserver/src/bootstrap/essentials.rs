@@ -1,11 +1,12 @@
 //! The objects without which nodes and pods cannot reach their cluster, and the controller that restores them.
 //!
 //! The controller runs only after a change, so that an idle cluster can hibernate. It restores deleted objects and deleted keys of ConfigMaps,
-//! and leaves other edits alone.
+//! and leaves other edits alone, unless they give pod traffic less encryption than the setting does.
 
 use std::sync::Arc;
 
 use serde_json::{Value, json};
+use wheelhouse_kinds::fleet::cluster::settings::PodEncryption;
 use wheelhouse_kinds::framework::dependency::{Dependency, same_object};
 use wheelhouse_kinds::plan::{Operation, Plan};
 use wheelhouse_kinds::reconciler::{Context, Reconciler, Trigger};
@@ -66,7 +67,7 @@ impl Reconciler for EssentialsController {
 impl EssentialsController {
     fn wanted(&self) -> impl Iterator<Item = (ResourceName, Value)> {
         let config = &self.server.config;
-        let mut network = node_network(config);
+        let mut network = node_network(&self.server);
         if let Some(network) = network.as_mut().filter(|_| self.pod_ranges.len() > 1) {
             network["data"][pod_ranges::KEY] = self.pod_ranges.join(",").into();
         }
@@ -86,7 +87,9 @@ fn if_essential(_: &View, change: &ObjectChange) -> Vec<Key> {
 
 /// `None` if the stored object lacks no key of the wanted one's `data`.
 fn with_missing_keys(mut stored: Value, wanted: &Value) -> Option<Value> {
-    let missing: Vec<_> = wanted["data"].as_object()?.iter().filter(|(key, _)| stored["data"].get(key).is_none()).collect();
+    let encryption = |object: &Value| PodEncryption::published(object["data"][PodEncryption::KEY].as_str());
+    let is_missing = |key: &str| stored["data"].get(key).is_none() || (key == PodEncryption::KEY && encryption(&stored) < encryption(wanted));
+    let missing: Vec<_> = wanted["data"].as_object()?.iter().filter(|(key, _)| is_missing(key)).collect();
     for (key, value) in &missing {
         stored["data"][key] = (*value).clone();
     }
@@ -97,10 +100,15 @@ fn config_map(namespace: &str, name: &str, data: Value) -> Value {
     json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "namespace": namespace}, "data": data})
 }
 
-pub(super) fn node_network(config: &Config) -> Option<Value> {
+pub(super) fn node_network(server: &ApiServer) -> Option<Value> {
+    let (config, encryption) = (&server.config, server.pod_encryption());
     let network = config.node_network.as_ref()?;
-    let services = format!("{}/{}", config.services.base, config.services.prefix);
-    let data = json!({"podCIDRs": network.pod_cidr, "serviceCIDRs": services, "clusterDNS": network.dns, "clusterDomain": CLUSTER_DOMAIN});
+    let ipv6 = server.ipv6_ranges().map(|ranges| format!(",{}", ranges.services)).unwrap_or_default();
+    let services = format!("{}/{}{ipv6}", config.services.base, config.services.prefix);
+    let mut data = json!({"podCIDRs": network.pod_cidr, "serviceCIDRs": services, "clusterDNS": network.dns, "clusterDomain": CLUSTER_DOMAIN});
+    if encryption != PodEncryption::Off {
+        data[PodEncryption::KEY] = encryption.as_str().into();
+    }
     Some(config_map("kube-system", NODE_NETWORK, data))
 }
 

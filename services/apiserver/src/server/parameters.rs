@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use tokio::sync::watch;
-use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
-use wheelhouse_kinds::fleet::cluster::settings::table::{EVENT_TTL, NODE_PORT_RANGE};
+use wheelhouse_kinds::fleet::cluster::settings::table::{EVENT_TTL, IPV6_CIDRS, NODE_PORT_RANGE, POD_ENCRYPTION};
+use wheelhouse_kinds::fleet::cluster::settings::{ClusterSettings, Ipv6Ranges, PodEncryption};
 use wheelhouse_kinds::framework::service_network::ServiceNetwork;
 
 use super::ApiServer;
@@ -19,6 +19,14 @@ impl ApiServer {
         let Some(settings) = self.host.settings.get() else { return self.config.services.clone() };
         let ports = settings.borrow().read(&NODE_PORT_RANGE);
         ServiceNetwork { first_node_port: ports.first, last_node_port: ports.last, ..self.config.services }
+    }
+
+    pub(crate) fn ipv6_ranges(&self) -> Option<Ipv6Ranges> {
+        self.host.settings.get()?.borrow().read(&IPV6_CIDRS).0
+    }
+
+    pub(crate) fn pod_encryption(&self) -> PodEncryption {
+        self.host.settings.get().map(|settings| settings.borrow().read(&POD_ENCRYPTION)).unwrap_or_default()
     }
 
     /// `None` for a server without settings.

@@ -32,6 +32,31 @@ async fn service_gets_a_new_address_and_port_if_its_own_are_taken() {
     assert_eq!(cluster.get(&format!("{SERVICES}/shop")).await.body["spec"]["clusterIP"], "10.96.0.77");
 }
 
+#[tokio::test]
+async fn dual_stack_service_gets_back_each_address_that_is_free() {
+    let cluster = Cluster::start().await;
+    let path = format!("{SERVICES}/shop");
+    let service = |name: &str, policy: &str, addresses: &[&str]| json!({"metadata": {"name": name}, "spec": {"ipFamilyPolicy": policy, "clusterIP": addresses[0], "clusterIPs": addresses, "ports": [{"port": 80}]}});
+    let addresses = async || cluster.get(&path).await.expect(200)["spec"]["clusterIPs"].clone();
+    cluster.create(SERVICES, service("shop", "SingleStack", &["10.96.0.77"])).await;
+    let before_conversion = cluster.revision();
+    wheelhouse_apiserver::bootstrap::add_ipv6_services(&cluster.server, "fd00:96::/112".parse().unwrap()).await.unwrap();
+    cluster.merge(&path, &service("shop", "RequireDualStack", &["10.96.0.77", "fd00:96::77"])).await.expect(200);
+    let with_both = cluster.revision();
+
+    cluster.restore(before_conversion, json!({"kinds": ["svc"]})).await.assert_all(&["Update"]);
+    assert_eq!(addresses().await, json!(["10.96.0.77"]));
+    cluster.restore(with_both, json!({"kinds": ["svc"]})).await.assert_all(&["Update"]);
+    assert_eq!(addresses().await, json!(["10.96.0.77", "fd00:96::77"]));
+
+    cluster.remove(&path).await;
+    cluster.create(SERVICES, service("squatter", "SingleStack", &["fd00:96::77"])).await;
+    let report = cluster.restore(with_both, json!({"kinds": ["svc"]})).await;
+    let restored = addresses().await;
+    assert_eq!(restored[0], "10.96.0.77");
+    assert_eq!(report.message("shop"), format!("its cluster IP is {} instead of fd00:96::77", text(&restored[1])));
+}
+
 impl Cluster {
     /// Creates the claim `name` and binds it to a volume of the same name.
     async fn bound_claim(&self, name: &str) {

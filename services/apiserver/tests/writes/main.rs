@@ -12,6 +12,7 @@ mod creates;
 mod custom_types;
 mod decoding;
 mod deletes;
+mod dual_stack;
 mod etcd_snapshot;
 mod large_objects;
 mod legacy_tokens;

@@ -56,7 +56,7 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
         Cluster::Allow(options) => cluster_access::allow(&api, output, options).await?,
         Cluster::Agents(ClusterName { name }) => super::agents::show(&api, output, &name).await?,
         Cluster::Settings(options) => super::cluster_settings::run(&api, output, options).await?,
-        Cluster::Create { name, replicas, version, from, pod_cidr, service_cidr, dns, allow, deletion_protection, ttl, set, wait } => {
+        Cluster::Create { name, replicas, version, from, pod_cidr, service_cidr, dns, dual_stack, allow, deletion_protection, ttl, set, wait } => {
             let pod_cidr: Vec<String> = pod_cidr.iter().map(|text| range("--pod-cidr", text, parse::pod_cidr)).collect::<Result<_, _>>()?;
             let service_cidr = service_cidr.map(|text| range("--service-cidr", &text, parse::service_cidr)).transpose()?;
             let network = NetworkRequest { pod_cidr: pod_cidr.first().cloned(), service_cidr, dns };
@@ -72,7 +72,12 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
             };
             let allowed_addresses = (!allow.is_empty()).then_some(allow);
             let request = types::ClusterAccessRequest { cluster: request, public_issuer: None, allowed_addresses };
-            let settings = super::cluster_settings::combined(set, Vec::new())?;
+            let mut settings = super::cluster_settings::combined(set, Vec::new())?;
+            if dual_stack {
+                let mut seed = [0; 16];
+                aws_lc_rs::rand::fill(&mut seed).map_err(|_| CliError::Failed("failed to draw a random IPv6 range".to_owned()))?;
+                settings.make_dual_stack(&seed);
+            }
             let mut request = types::NewClusterRequest::new(request, settings);
             ttl.map_or(Ok(()), |ttl| ttl.add_to(&mut request))?;
             let mut cluster = api.create_cluster_with_settings(&request).await?;
@@ -91,6 +96,7 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
         }
         Cluster::Extend(options) => expiry::run(&api, output, options).await?,
         Cluster::Maintenance(ClusterName { name }) => super::maintenance::show(&api, output, &name).await?,
+        Cluster::Paths(options) => super::paths::show(&api, output, options).await?,
         Cluster::Import(import) => super::import::run(&api, output, import).await?,
         Cluster::Upgrade(args) => upgrade::upgrade(&api, output, args).await?,
         Cluster::Rollback(args) => upgrade::rollback(&api, output, args).await?,

@@ -30,8 +30,12 @@ pub struct Options {
 pub async fn run(api: &Api, output: Output, options: Options) -> Result<(), CliError> {
     let expiry = options.changes.iter().find(|(name, value)| name == "expiresAt" && value != "none").map(|(_, at)| Setting::text(at));
     let consent = expiry.map(|at| super::expiry::consent(&options.name, &at));
+    let converts = options.changes.iter().any(|(name, value)| name == "ipv6CIDRs" && !Setting::text(value).is_empty());
     let settings = exchange(api, options).await?;
     consent.inspect(|consent| output::hint(consent));
+    if converts {
+        output::hint("Nodes that join from now on get IPv6. Replace the others with `wheelhouse node-group roll`, or let them leave and join again.");
+    }
     if output.is_table() {
         output::list_shortened(output, &Vec::from_iter(settings.value.values), &COLUMNS, "DESCRIPTION", "");
     } else {

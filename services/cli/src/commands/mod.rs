@@ -31,6 +31,7 @@ pub mod monthly_usage;
 pub mod node_group;
 pub mod node_token;
 pub mod notification;
+pub mod paths;
 pub mod profile;
 pub mod provider;
 pub mod signup;

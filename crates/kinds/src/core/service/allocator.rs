@@ -5,7 +5,7 @@
 //! part is where people choose fixed ones (KEP-3070, KEP-3668), then from the lower.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::Ipv4Addr;
+use std::net::IpAddr;
 
 use bytes::Bytes;
 use serde_json::{Value, json};
@@ -14,9 +14,10 @@ use wheelhouse_meta::field::{ErrorList, FieldError, Path};
 use wheelhouse_meta::gvk::GroupKind;
 use wheelhouse_meta::object::Object;
 
-use super::{families, ranges};
+use super::range::Range;
+use super::ranges::Ranges;
+use super::{HEADLESS, families, ranges};
 use crate::framework::cluster_state::{Allocator, ApiResult, ClusterContext, Reservation};
-use crate::framework::service_network::ServiceNetwork;
 use crate::typed;
 
 pub(super) const PORTS: &str = "/registry/ranges/servicenodeports/";
@@ -38,7 +39,7 @@ impl Allocator for AddressesAndPorts {
         let ranges = ranges::ranges(cx.network, cx.state);
         let mut picker = Picker { cx, ranges: &ranges, held: &held, taken: BTreeSet::new(), random: cx.seed };
         let mut errors = ErrorList::new();
-        picker.addresses(service, &mut errors);
+        picker.addresses(service, old, &mut errors);
         if errors.is_empty() {
             picker.ports(service, &mut errors);
         }
@@ -61,8 +62,17 @@ impl Allocator for AddressesAndPorts {
             keep_allocated(service, old);
         }
         let held = old.map(claims).unwrap_or_default();
-        Picker { cx, ranges: &[], held: &held, taken: BTreeSet::new(), random: cx.seed }.ports(service, &mut ErrorList::new());
+        Picker { cx, ranges: &Ranges::default(), held: &held, taken: BTreeSet::new(), random: cx.seed }.ports(service, &mut ErrorList::new());
         true
+    }
+
+    fn adopt(&self, service: &mut Value, cx: ClusterContext<'_>) -> ApiResult<Vec<Reservation>> {
+        // It may be from the time before its cluster became dual-stack.
+        let spec = &mut service["spec"];
+        if spec["ipFamilyPolicy"] == "PreferDualStack" && spec["ipFamilies"].as_array().is_some_and(|families| families.len() == 1) {
+            spec["ipFamilyPolicy"] = "SingleStack".into();
+        }
+        self.allocate(service, None, cx)
     }
 
     fn release(&self, old: &Value) -> Vec<Reservation> {
@@ -75,9 +85,8 @@ fn claims(service: &Value) -> BTreeSet<String> {
     let spec = &service["spec"];
     let mut keys = BTreeSet::new();
     for address in spec["clusterIPs"].as_array().into_iter().flatten().filter_map(Value::as_str) {
-        if address.parse::<Ipv4Addr>().is_ok() {
-            keys.insert(ranges::key(address));
-        }
+        // IPv6 has several spellings.
+        keys.extend(address.parse::<IpAddr>().map(|address| ranges::key(&address.to_string())));
     }
     let node_ports = spec["ports"].as_array().into_iter().flatten().map(|port| &port["nodePort"]);
     for port in node_ports.chain([&spec["healthCheckNodePort"]]).filter_map(Value::as_i64).filter(|port| *port > 0) {
@@ -102,10 +111,16 @@ fn needs_health_port(service: &Value) -> bool {
     kind_of(service) == "LoadBalancer" && service["spec"]["externalTrafficPolicy"] == "Local"
 }
 
-/// Sets the IP families and their policy. A cluster has one family, IPv4.
-fn assign_families(service: &mut Value, errors: &mut ErrorList) {
+/// Whether an update leaves a Service that prefers two families as it is. It then keeps its one, although the cluster has since got two.
+fn keeps_preference(service: &Value, old: &Value) -> bool {
+    let (new, old) = (&service["spec"], &old["spec"]);
+    new["ipFamilyPolicy"] == "PreferDualStack" && ["type", "ipFamilyPolicy", "clusterIPs", "ipFamilies"].iter().all(|field| new[field] == old[field])
+}
+
+/// Sets the IP families and their policy.
+fn assign_families(service: &mut Value, cluster: &[&str], errors: &mut ErrorList) {
     let Ok(mut typed) = typed::from_value(service) else { return };
-    errors.extend(families::assign(&mut typed, &["IPv4"]));
+    errors.extend(families::assign(&mut typed, cluster));
     let spec = typed.spec.unwrap_or_default();
     service["spec"]["ipFamilies"] = json!(spec.ip_families);
     service["spec"]["ipFamilyPolicy"] = json!(spec.ip_family_policy);
@@ -140,7 +155,7 @@ fn keep_allocated(service: &mut Value, old: &Value) {
 
 struct Picker<'a> {
     cx: ClusterContext<'a>,
-    ranges: &'a [ServiceNetwork],
+    ranges: &'a Ranges,
     /// What the Service holds already.
     held: &'a BTreeSet<String>,
     /// What this request took so far.
@@ -149,60 +164,61 @@ struct Picker<'a> {
 }
 
 impl Picker<'_> {
-    fn addresses(&mut self, service: &mut Value, errors: &mut ErrorList) {
-        if kind_of(service) == "ExternalName" {
+    fn addresses(&mut self, service: &mut Value, old: Option<&Value>, errors: &mut ErrorList) {
+        if kind_of(service) == "ExternalName" || old.is_some_and(|old| keeps_preference(service, old)) {
             return;
         }
-        assign_families(service, errors);
+        assign_families(service, &["IPv4", "IPv6"][..self.ranges.own.len()], errors);
         if !errors.is_empty() {
             return;
         }
-        let asked =
-            service["spec"]["clusterIPs"].get(0).or_else(|| service["spec"].get("clusterIP")).and_then(Value::as_str).unwrap_or("").to_owned();
-        let address = match asked.as_str() {
-            "None" => Some("None".to_owned()),
-            "" => self.pick_address(errors),
-            text => self.claim_address(text, errors),
-        };
-        let Some(address) = address else { return };
         let spec = &mut service["spec"];
-        spec["clusterIPs"] = json!([address]);
-        spec["clusterIP"] = address.into();
+        let families = spec["ipFamilies"].as_array().cloned().unwrap_or_default();
+        let asked_at = |index: usize| spec["clusterIPs"].get(index).or(spec.get("clusterIP").filter(|_| index == 0)).and_then(Value::as_str);
+        let asked: Vec<&str> = (0..families.len().max(1)).map(|index| asked_at(index).unwrap_or("")).collect();
+        let addresses: Option<Vec<String>> = if asked[0] == HEADLESS {
+            Some(vec![HEADLESS.to_owned()])
+        } else {
+            let allocate = |(index, text): (usize, &&str)| {
+                let is_ipv6 = families.get(index).is_some_and(|family| family == "IPv6");
+                let own = *self.ranges.own.get(usize::from(is_ipv6))?;
+                if text.is_empty() { self.pick_address(own, errors) } else { self.claim_address(text, own, &asked, errors) }
+            };
+            asked.iter().enumerate().map(allocate).collect()
+        };
+        let Some(addresses) = addresses else { return };
+        spec["clusterIPs"] = json!(addresses);
+        spec["clusterIP"] = json!(addresses[0]);
     }
 
-    fn claim_address(&mut self, text: &str, errors: &mut ErrorList) -> Option<String> {
-        let spec = Path::new("spec");
-        let path = spec.child("clusterIPs");
-        let mut refuse = |why: String| errors.push(FieldError::invalid(&path, json!([text]), format!("failed to allocate IP {text}: {why}")));
-        let key = ranges::key(text);
-        if self.held.contains(&key) {
+    /// `own` is the cluster's own range of that family, and `asked` has all addresses of the request.
+    fn claim_address(&mut self, text: &str, own: Range, asked: &[&str], errors: &mut ErrorList) -> Option<String> {
+        let address = text.parse::<IpAddr>().ok();
+        let key = ranges::key(&address.map_or_else(|| text.to_owned(), |address| address.to_string()));
+        let any_range = |test: fn(&Range, IpAddr) -> bool| address.is_some_and(|address| self.ranges.ready.iter().any(|range| test(range, address)));
+        let why = if self.held.contains(&key) {
             return Some(text.to_owned());
-        }
-        let address = text.parse::<Ipv4Addr>().ok();
-        if address.is_some_and(|address| self.ranges.iter().any(|range| range.is_edge(address))) {
-            refuse("the provided network does not match the current range".into());
-            return None;
-        }
-        if !address.is_some_and(|address| self.ranges.iter().any(|range| range.contains(address))) {
-            let range = format!("{}/{}", self.cx.network.base, self.cx.network.prefix);
-            refuse(format!("the provided IP ({text}) is not in the valid range. The range of valid IPs is {range}"));
-            return None;
-        }
-        if !self.is_free(&key) {
-            refuse("provided IP is already allocated".into());
-            return None;
-        }
-        self.taken.insert(key);
-        Some(text.to_owned())
+        } else if any_range(Range::is_edge) {
+            "the provided network does not match the current range".to_owned()
+        } else if !any_range(Range::contains) {
+            format!("the provided IP ({text}) is not in the valid range. The range of valid IPs is {own}")
+        } else if !self.is_free(&key) {
+            "provided IP is already allocated".to_owned()
+        } else {
+            self.taken.insert(key);
+            return Some(text.to_owned());
+        };
+        errors.push(FieldError::invalid(&Path::new("spec").child("clusterIPs"), json!(asked), format!("failed to allocate IP {text}: {why}")));
+        None
     }
 
-    fn pick_address(&mut self, errors: &mut ErrorList) -> Option<String> {
+    fn pick_address(&mut self, own: Range, errors: &mut ErrorList) -> Option<String> {
         // Nothing is searched for in a dry run; the answer shows the network's own address.
         if self.cx.dry_run {
-            return Some(self.cx.network.base.to_string());
+            return Some(own.address(0).to_string());
         }
-        for range in self.ranges {
-            let found = self.pick(1, range.hosts(), range.reserved_addresses(), |number| ranges::key(&range.address(number).to_string()));
+        for range in self.ranges.ready.iter().filter(|range| range.is_ipv6() == own.is_ipv6()) {
+            let found = self.pick(1, range.hosts(), range.reserved(), |number| ranges::key(&range.address(number).to_string()));
             if let Some(number) = found {
                 return Some(range.address(number).to_string());
             }
@@ -336,8 +352,11 @@ fn numbers(port: &Value) -> (i64, i64) {
 
 #[cfg(test)]
 mod tests {
+    use std::net::Ipv4Addr;
+
     use super::*;
     use crate::framework::cluster_state::ClusterState;
+    use crate::framework::service_network::ServiceNetwork;
     use crate::kind::KindInfo;
 
     struct EmptyCluster;
@@ -376,7 +395,7 @@ mod tests {
             let mut object = service("NodePort");
             let reservations = allocate(&network, seed, &mut object, None).unwrap();
             let address: Ipv4Addr = object["spec"]["clusterIP"].as_str().unwrap().parse().unwrap();
-            assert!(network.contains(address) && address >= Ipv4Addr::new(10, 96, 1, 1), "{address}");
+            assert!(Range::from(&network).contains(address.into()) && address >= Ipv4Addr::new(10, 96, 1, 1), "{address}");
             let port = object["spec"]["ports"][0]["nodePort"].as_u64().unwrap();
             assert!((30_086..=32_767).contains(&port), "{port}");
             let [Reservation::AcquireObject { object: record, .. }, Reservation::Acquire { .. }] = &reservations[..] else {

@@ -1,6 +1,6 @@
 //! Services in a backup: intent. A load balancer belongs to the cluster that created it.
 
-use std::net::Ipv4Addr;
+use std::net::IpAddr;
 
 use serde_json::{Value, json};
 
@@ -37,12 +37,26 @@ fn forget_load_balancer(service: &mut Value) {
 /// A Service that exists keeps its address, unless the old one is free and the user has allowed to replace it.
 fn give_up_taken(service: &mut Value, live: Option<&Value>, now: &dyn Present) -> ApiResult<Option<String>> {
     let live = live.unwrap_or(&Value::Null);
-    if let Some(address) = address(service)
-        && (now.is_reserved(&ranges::key(&address.to_string())) || (!now.may_replace() && self::address(live).is_some()))
-    {
-        let source = if self::address(live).is_some() { &live["spec"] } else { &Value::Null };
-        keep(&mut service["spec"], source, "clusterIP");
-        keep(&mut service["spec"], source, "clusterIPs");
+    let (past, present) = (addresses(service), addresses(live));
+    let is_taken = |address: &IpAddr| now.is_reserved(&ranges::key(&address.to_string()));
+    let spec = &mut service["spec"];
+    if past.first().is_some_and(|first| is_taken(first) || (!now.may_replace() && !present.is_empty())) {
+        let source = if present.is_empty() { &Value::Null } else { &live["spec"] };
+        keep(spec, source, "clusterIP");
+        keep(spec, source, "clusterIPs");
+        match present[..] {
+            [] => {}
+            [first] if first.is_ipv6() == past[0].is_ipv6() => {
+                let second = past.get(1).filter(|second| !is_taken(second));
+                spec["clusterIPs"].as_array_mut().into_iter().for_each(|list| list.extend(second.map(|second| json!(second))));
+            }
+            // Only this policy gives up the second address.
+            [first, _] if first.is_ipv6() == past[0].is_ipv6() && spec["ipFamilyPolicy"] == "SingleStack" => drop_second_address(spec),
+            [first, _] if first.is_ipv6() == past[0].is_ipv6() => keep(spec, source, "ipFamilies"),
+            _ => ["ipFamilies", "ipFamilyPolicy"].into_iter().for_each(|field| keep(spec, source, field)),
+        }
+    } else if past.get(1).is_some_and(is_taken) {
+        drop_second_address(spec);
     }
 
     let own: Vec<u64> = node_ports(live).flatten().collect();
@@ -58,6 +72,10 @@ fn give_up_taken(service: &mut Value, live: Option<&Value>, now: &dyn Present) -
     Ok(None)
 }
 
+fn drop_second_address(spec: &mut Value) {
+    spec["clusterIPs"].as_array_mut().into_iter().for_each(|list| list.truncate(1));
+}
+
 /// Names the address and the ports that differ from those of `past`. Those that a dry run has allocated are made up.
 fn describe_changes(past: &Value, restored: &Value, is_made_up: bool) -> Vec<String> {
     let describe = |what: &str, old: String, new: Option<String>| match new.filter(|_| !is_made_up) {
@@ -65,8 +83,9 @@ fn describe_changes(past: &Value, restored: &Value, is_made_up: bool) -> Vec<Str
         None => format!("its {what} {old} is taken, so it gets another"),
     };
     let mut notes = Vec::new();
-    if let Some(old) = address(past).filter(|old| address(restored) != Some(*old)) {
-        notes.push(describe("cluster IP", old.to_string(), address(restored).map(|new| new.to_string())));
+    let now = addresses(restored);
+    for (index, old) in addresses(past).iter().enumerate().filter(|(_, old)| !now.contains(old)) {
+        notes.push(describe("cluster IP", old.to_string(), now.get(index).map(IpAddr::to_string)));
     }
     for (old, new) in node_ports(past).zip(node_ports(restored)).filter(|(old, new)| old != new) {
         notes.extend(old.map(|old| describe("node port", old.to_string(), new.map(|new| new.to_string()))));
@@ -74,9 +93,10 @@ fn describe_changes(past: &Value, restored: &Value, is_made_up: bool) -> Vec<Str
     notes
 }
 
-/// `None` for a headless Service and for an ExternalName.
-fn address(service: &Value) -> Option<Ipv4Addr> {
-    service["spec"]["clusterIP"].as_str()?.parse().ok()
+/// Empty for a headless Service and for an ExternalName.
+fn addresses(service: &Value) -> Vec<IpAddr> {
+    let spec = &service["spec"];
+    [&spec["clusterIP"], &spec["clusterIPs"][1]].into_iter().map_while(|address| address.as_str()?.parse().ok()).collect()
 }
 
 /// One item for the health check and one for each port.

@@ -21,6 +21,7 @@ pub fn assign(object: &mut Service, cluster: &[&str]) -> ErrorList {
             return errors;
         }
     }
+    infer(spec);
     let list = spec.ip_families.get_or_insert_default();
     if list.is_empty() {
         list.push(cluster[0].to_owned());
@@ -31,18 +32,53 @@ pub fn assign(object: &mut Service, cluster: &[&str]) -> ErrorList {
     ErrorList::new()
 }
 
-/// Checks the number of addresses and families against the policy, and each address against the cluster.
-fn check_addresses(spec: &ServiceSpec, available: &[&str]) -> ErrorList {
+/// For an update. Only the policy `SingleStack` gives up the second address and family, and changing the policy is enough for that.
+pub(super) fn follow_policy(new: &mut ServiceSpec, old: &ServiceSpec) -> ErrorList {
+    if !needs_cluster_ip(new) {
+        return ErrorList::new();
+    }
+    let (mut errors, policy) = (ErrorList::new(), text(&new.ip_family_policy).to_owned());
+    for (what, is, was) in [("cluster IP", &mut new.cluster_ips, &old.cluster_ips), ("IP family", &mut new.ip_families, &old.ip_families)] {
+        if policy == "SingleStack" {
+            is.iter_mut().filter(|is| was.as_ref() == Some(is)).for_each(|is| is.truncate(1));
+        } else if (1..items(was).len()).contains(&items(is).len()) {
+            let why = format!("must be 'SingleStack' to release the secondary {what}");
+            errors.push(FieldError::invalid(&Path::new("spec.ipFamilyPolicy"), policy.as_str(), why));
+        }
+    }
+    errors.extend(check_counts(new));
+    errors
+}
+
+/// Adds the family of each address that has none.
+fn infer(spec: &mut ServiceSpec) {
+    let unlisted = items(&spec.cluster_ips).iter().take_while(|address| *address != HEADLESS).skip(items(&spec.ip_families).len());
+    for address in unlisted {
+        spec.ip_families.get_or_insert_default().push(family_of(address).to_owned());
+    }
+}
+
+fn family_of(address: &str) -> &'static str {
+    if address.contains(':') { "IPv6" } else { "IPv4" }
+}
+
+/// Checks the number of addresses and families against the policy.
+pub(super) fn check_counts(spec: &ServiceSpec) -> ErrorList {
     let mut errors = ErrorList::new();
-    let addresses = items(&spec.cluster_ips);
-    for (what, list) in [("cluster IPs", addresses), ("IP families", items(&spec.ip_families))] {
+    for (what, list) in [("cluster IPs", items(&spec.cluster_ips)), ("IP families", items(&spec.ip_families))] {
         if list.len() > 1 && text(&spec.ip_family_policy) == "SingleStack" {
             let why = format!("must be 'RequireDualStack' or 'PreferDualStack' when multiple {what} are specified");
             errors.push(FieldError::invalid(&Path::new("spec.ipFamilyPolicy"), "SingleStack", why));
         }
     }
+    errors
+}
+
+/// Checks those numbers, and each address against the cluster.
+fn check_addresses(spec: &ServiceSpec, available: &[&str]) -> ErrorList {
+    let (mut errors, addresses) = (check_counts(spec), items(&spec.cluster_ips));
     for (index, address) in addresses.iter().enumerate().skip(items(&spec.ip_families).len()) {
-        let family = if address.contains(':') { "IPv6" } else { "IPv4" };
+        let family = family_of(address);
         if address != HEADLESS && !available.contains(&family) {
             let why = format!("{family} is not configured on this cluster");
             errors.push(FieldError::invalid(&Path::new("spec.clusterIPs").index(index), BadValue::typed(&addresses), why));

@@ -8,6 +8,7 @@ mod columns;
 mod defaults;
 pub mod families;
 pub(crate) mod lenient;
+mod range;
 pub mod ranges;
 pub mod reconcile;
 mod strategy;

@@ -8,6 +8,7 @@ use wheelhouse_base::Timestamp;
 use wheelhouse_meta::object::Object;
 use wheelhouse_meta::time::rfc3339;
 
+use super::range::Range;
 use crate::framework::cluster_state::ClusterState;
 use crate::framework::service_network::ServiceNetwork;
 use crate::framework::status::has_condition;
@@ -32,7 +33,8 @@ pub(super) fn address_of(key: &str) -> Option<&str> {
 /// The record of an address that a Service has.
 pub(super) fn record(address: &str, service: &Value, now: Timestamp) -> Value {
     let now = rfc3339(now);
-    let labels = json!({"ipaddress.kubernetes.io/ip-family": "IPv4", "ipaddress.kubernetes.io/managed-by": "ipallocator.k8s.io"});
+    let family = if address.contains(':') { "IPv6" } else { "IPv4" };
+    let labels = json!({"ipaddress.kubernetes.io/ip-family": family, "ipaddress.kubernetes.io/managed-by": "ipallocator.k8s.io"});
     let fields = json!({
         "f:metadata": {"f:labels": {".": {}, "f:ipaddress.kubernetes.io/ip-family": {}, "f:ipaddress.kubernetes.io/managed-by": {}}},
         "f:spec": {"f:parentRef": {".": {}, "f:name": {}, "f:namespace": {}, "f:resource": {}}},
@@ -50,23 +52,31 @@ pub(super) fn record(address: &str, service: &Value, now: Timestamp) -> Value {
     })
 }
 
-/// The ranges that new addresses may come from, the cluster's own first. It also counts while it has no object yet.
-pub(super) fn ranges(own: &ServiceNetwork, state: &dyn ClusterState) -> Vec<ServiceNetwork> {
-    let (mut found, mut own_has_object) = (Vec::new(), false);
+/// The cluster's Service ranges.
+#[derive(Default)]
+pub(super) struct Ranges {
+    /// The range that the cluster was made with, and in a dual-stack cluster its IPv6 range.
+    pub own: Vec<Range>,
+    /// The ranges that new addresses may come from, the cluster's own first.
+    pub ready: Vec<Range>,
+}
+
+/// The cluster's own range also counts while it has no object yet.
+pub(super) fn ranges(own: &ServiceNetwork, state: &dyn ClusterState) -> Ranges {
+    let (mut found, mut own_has_object) = (Ranges { own: vec![own.into()], ready: Vec::new() }, false);
     for object in state.list(&ServiceCIDRKind::INFO, "").into_iter().flatten() {
-        own_has_object |= object.name() == DEFAULT_RANGE;
-        if !has_condition(&object, "Ready") || !object["metadata"]["deletionTimestamp"].is_null() {
-            continue;
-        }
-        let networks = object["spec"]["cidrs"].as_array().into_iter().flatten().filter_map(|cidr| own.sibling(cidr.as_str()?));
+        let networks = object["spec"]["cidrs"].as_array().into_iter().flatten().filter_map(|cidr| Range::parse(cidr.as_str()?));
+        let is_ready = has_condition(&object, "Ready") && object["metadata"]["deletionTimestamp"].is_null();
         if object.name() == DEFAULT_RANGE {
-            found.splice(0..0, networks);
-        } else {
-            found.extend(networks);
+            own_has_object = true;
+            found.own.extend(networks.clone().find(Range::is_ipv6));
+            found.ready.splice(0..0, networks.filter(|_| is_ready));
+        } else if is_ready {
+            found.ready.extend(networks);
         }
     }
     if !own_has_object {
-        found.insert(0, own.clone());
+        found.ready.insert(0, own.into());
     }
     found
 }

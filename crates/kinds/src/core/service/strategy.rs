@@ -61,18 +61,8 @@ fn keep_allocated(new: &mut ServiceSpec, old: &ServiceSpec) {
         if items(&new.cluster_ips).is_empty() {
             new.cluster_ips.clone_from(&old.cluster_ips);
         }
-        if items(&new.ip_families).is_empty() {
-            new.ip_families.clone_from(&old.ip_families);
-        }
         if new.ip_family_policy.is_none() {
             new.ip_family_policy.clone_from(&old.ip_family_policy);
-        }
-        // Changing the policy alone releases the second family.
-        if text(&new.ip_family_policy) == "SingleStack"
-            && new.ip_families == old.ip_families
-            && let Some(families) = new.ip_families.as_mut()
-        {
-            families.truncate(1);
         }
     }
     if needs_node_port(old) && needs_node_port(new) {

@@ -6,7 +6,7 @@ use k8s_openapi::api::core::v1::{Service, ServicePort, ServiceSpec};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use wheelhouse_meta::validation as names;
 
-use super::{HEADLESS, is_external, is_headless, needs_cluster_ip, needs_health_check_port};
+use super::{HEADLESS, families, is_external, is_headless, needs_cluster_ip, needs_health_check_port};
 use crate::core::endpoints::validate::{ordinary_ip, protocol};
 use crate::core::pod::validate::one_of;
 use crate::legacy_ip;
@@ -21,13 +21,14 @@ const TYPES: &[&str] = &["ClusterIP", "ExternalName", "LoadBalancer", "NodePort"
 const ONLY_LOAD_BALANCER: &str = "may only be used when `type` is 'LoadBalancer'";
 
 pub fn create(object: &Service, minor: Minor) -> ErrorList {
-    addresses(object).unwrap_or_else(|| other_fields(object, minor))
+    let counts = || Some(families::check_counts(object.spec.as_ref().filter(|spec| needs_cluster_ip(spec))?)).filter(|errors| !errors.is_empty());
+    addresses(object, &[]).or_else(counts).unwrap_or_else(|| other_fields(object, minor))
 }
 
 /// Kubernetes checks the cluster IP fields before it allocates, and reports their errors alone.
-fn addresses(object: &Service) -> Option<ErrorList> {
+fn addresses(object: &Service, held: &[String]) -> Option<ErrorList> {
     let mut errors = ErrorList::new();
-    cluster_ips(object.spec.as_ref()?, &Path::new("spec"), &mut errors);
+    cluster_ips(object.spec.as_ref()?, held, &Path::new("spec"), &mut errors);
     (!errors.is_empty()).then_some(errors)
 }
 
@@ -156,8 +157,8 @@ fn session_affinity(spec: &ServiceSpec, path: &Path<'_>, errors: &mut ErrorList)
     }
 }
 
-/// Addresses, families and policy, as far as they are asked for.
-fn cluster_ips(spec: &ServiceSpec, path: &Path<'_>, errors: &mut ErrorList) {
+/// Addresses, families and policy, as far as they are asked for. The spelling of the addresses in `held` is not checked again.
+fn cluster_ips(spec: &ServiceSpec, held: &[String], path: &Path<'_>, errors: &mut ErrorList) {
     if text(&spec.type_) == "ExternalName" {
         return;
     }
@@ -194,7 +195,7 @@ fn cluster_ips(spec: &ServiceSpec, path: &Path<'_>, errors: &mut ErrorList) {
             }
             continue;
         }
-        let problems = legacy_ip::ip(ip, &ips.index(at));
+        let problems = if held.contains(ip) { ErrorList::new() } else { legacy_ip::ip(ip, &ips.index(at)) };
         sound &= problems.is_empty();
         errors.extend(problems);
     }
@@ -292,30 +293,21 @@ fn traffic(spec: &ServiceSpec, path: &Path<'_>, errors: &mut ErrorList) {
     }
 }
 
-pub fn update(new: &Service, old: &Service, minor: Minor) -> ErrorList {
-    if let Some(errors) = addresses(new) {
+/// Drops the second address and family if the policy no longer has room for them. Kubernetes does that between two of these checks.
+pub fn update(new: &mut Service, old: &Service, minor: Minor) -> ErrorList {
+    if let Some(errors) = addresses(new, old.spec.as_ref().map_or(&[], |spec| items(&spec.cluster_ips))) {
         return errors;
     }
-    let mut errors = ErrorList::new();
+    let mut errors = new.spec.as_mut().zip(old.spec.as_ref()).map(|(new, old)| families::follow_policy(new, old)).unwrap_or_default();
+    if !errors.is_empty() {
+        return errors;
+    }
     let path = Path::new("spec");
     if let (Some(new), Some(old)) = (&new.spec, &old.spec)
         && needs_cluster_ip(new)
         && needs_cluster_ip(old)
     {
-        // The first address and the first family are for life; a second of each may come and go.
-        let (was, is) = (items(&old.cluster_ips).first(), items(&new.cluster_ips).first());
-        if let (Some(was), Some(is)) = (was, is)
-            && was != is
-        {
-            errors.push(FieldError::invalid(&path.child("clusterIPs").index(0), BadValue::typed(&new.cluster_ips), "may not change once set"));
-        }
-        if let (Some(was), Some(is)) = (items(&old.ip_families).first(), items(&new.ip_families).first())
-            && was != is
-            && !is_headless(new)
-            && !is_headless(old)
-        {
-            errors.push(FieldError::invalid(&path.child("ipFamilies").index(0), BadValue::typed(&new.ip_families), "may not change once set"));
-        }
+        changed_addresses(new, old, &mut errors);
         let health = (new.health_check_node_port, old.health_check_node_port);
         if needs_health_check_port(new) && needs_health_check_port(old) && health.0 != health.1 {
             errors.push(FieldError::forbidden(&path.child("healthCheckNodePort"), "field is immutable"));
@@ -326,6 +318,19 @@ pub fn update(new: &Service, old: &Service, minor: Minor) -> ErrorList {
     }
     errors.extend(other_fields(new, minor));
     errors
+}
+
+/// The first address and the first family are for life. A second of each may come and go, but not change.
+fn changed_addresses(new: &ServiceSpec, old: &ServiceSpec, errors: &mut ErrorList) {
+    let changed = |is: &Option<Vec<String>>, was: &Option<Vec<String>>| -> Vec<usize> {
+        items(is).iter().zip(items(was)).enumerate().filter(|(_, (is, was))| is != was).map(|(index, _)| index).collect()
+    };
+    for index in changed(&new.cluster_ips, &old.cluster_ips) {
+        errors.push(FieldError::invalid(&Path::new("spec.clusterIPs").index(index), BadValue::typed(&new.cluster_ips), "may not change once set"));
+    }
+    if !is_headless(new) && !is_headless(old) && !changed(&new.ip_families, &old.ip_families).is_empty() {
+        errors.push(FieldError::invalid(&Path::new("spec.ipFamilies").index(0), BadValue::typed(&new.ip_families), "may not change once set"));
+    }
 }
 
 pub fn status(object: &Service) -> ErrorList {

@@ -3,7 +3,7 @@
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::framework::service_network::ServiceNetwork;
 use wheelhouse_kinds::registry::{Profile, Registry};
-use wheelhouse_mvcc::{Command, State};
+use wheelhouse_mvcc::{Command, State, Txn};
 use wheelhouse_objects::definition_limit::DefinitionLimit;
 use wheelhouse_objects::resource::Catalogue;
 use wheelhouse_schema::Minor;
@@ -29,6 +29,13 @@ impl DryRun {
     pub fn of(minor: Minor, services: ServiceNetwork, now: Timestamp) -> Self {
         let catalogue = Catalogue::new(Registry::of(Profile::Tenant, minor));
         Self { catalogue, services, definition_limit: DefinitionLimit::default(), now, state: State::new() }
+    }
+
+    /// Stores a cluster-wide object that the real cluster has from its start, and which an import therefore skips.
+    pub fn assume(&mut self, group: &str, plural: &str, object: &serde_json::Value) {
+        let Some(resource) = self.catalogue.stored(group, plural) else { return };
+        let key = resource.key("", object["metadata"]["name"].as_str().unwrap_or_default());
+        self.state.apply(&Command::Txn { txn: Txn::default().put(key, object.to_string()), fence: None }, 1);
     }
 
     /// Takes one batch of keys and decrypted values, in the order of a real import.

@@ -178,7 +178,7 @@ impl<'a> Translator<'a> {
         let state = State { snapshot: self.state, ignores_reservations: true };
         let cx = ClusterContext { state: &state, namespace: object.namespace(), network: &network, now, seed: 0, dry_run: false };
         let mut allocated = object.clone();
-        let reservations = allocator.allocate(&mut allocated, None, cx).map_err(message)?;
+        let reservations = allocator.adopt(&mut allocated, cx).map_err(message)?;
         if allocator.release(&allocated) != allocator.release(object) {
             return Err("it lacks a cluster IP or a node port".to_owned());
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::{Arg, CommandFactory, FromArgMatches};
 use wheelhouse_apiserver::{Config, ServiceNetwork};
-use wheelhouse_base::cidr;
+use wheelhouse_base::cidr::{self, IpNet};
 use wheelhouse_meta::duration::GoDuration;
 
 use super::access::AccessFlags;
@@ -66,9 +66,9 @@ pub struct Flags {
     /// Loopback address at which to serve the store over etcd's API. Kubernetes lacks this flag.
     #[arg(long)]
     pub store_listen: Option<SocketAddr>,
-    /// IPv4 range of Services.
-    #[arg(long, default_value = "10.0.0.0/24", value_parser = parse_range)]
-    service_cluster_ip_range: (Ipv4Addr, u8),
+    /// IPv4 range of Services, and for dual-stack an IPv6 range after a comma.
+    #[arg(long, default_value = "10.0.0.0/24", value_parser = parse_ranges)]
+    service_cluster_ip_range: (Ipv4Addr, u8, Option<IpNet>),
     /// Range of node ports.
     #[arg(long, default_value = "30000-32767", value_parser = parse_ports)]
     service_node_port_range: (u16, u16),
@@ -118,8 +118,12 @@ impl Flags {
         })
     }
 
+    pub fn ipv6_services(&self) -> Option<IpNet> {
+        self.service_cluster_ip_range.2
+    }
+
     pub fn config(&self) -> Result<Config, CliError> {
-        let (base, prefix) = self.service_cluster_ip_range;
+        let (base, prefix, _) = self.service_cluster_ip_range;
         let (first_node_port, last_node_port) = self.service_node_port_range;
         let mut config = Config { services: ServiceNetwork { base, prefix, first_node_port, last_node_port }, ..Config::default() };
         config.limits.request_timeout = self.request_timeout;
@@ -132,10 +136,13 @@ impl Flags {
     }
 }
 
-fn parse_range(text: &str) -> Result<(Ipv4Addr, u8), &'static str> {
-    let range = cidr::split::<Ipv4Addr>(text).filter(|(_, prefix)| (8..=30).contains(prefix));
-    let (address, prefix) = range.ok_or("expected one IPv4 range from /8 to /30")?;
-    Ok((address & Ipv4Addr::from(u32::MAX << (32 - prefix)), prefix))
+fn parse_ranges(text: &str) -> Result<(Ipv4Addr, u8, Option<IpNet>), &'static str> {
+    let (first, second) = text.split_once(',').map_or((text, None), |(first, second)| (first, Some(second)));
+    let range = cidr::split::<Ipv4Addr>(first).filter(|(_, prefix)| (8..=30).contains(prefix));
+    let (address, prefix) = range.ok_or("expected an IPv4 range from /8 to /30 first; IPv6 alone or first is not supported")?;
+    let ipv6 = |text| cidr::parse(text).filter(|range| range.addr().is_ipv6() && (64..=126).contains(&range.prefix_len()));
+    let second = second.map(|text| ipv6(text).ok_or("expected one IPv6 range from /64 to /126 after the comma")).transpose()?;
+    Ok((address & Ipv4Addr::from(u32::MAX << (32 - prefix)), prefix, second.map(|range| range.trunc())))
 }
 
 fn parse_ports(text: &str) -> Result<(u16, u16), &'static str> {

@@ -58,6 +58,9 @@ impl Server {
         let api = ApiServer::new(config, Arc::clone(&store), shared, security);
         version::found(&api, options.version).await.map_err(failed("record the version"))?;
         bootstrap::run(&api).await.map_err(failed("bootstrap the server"))?;
+        if let Some(range) = flags.ipv6_services() {
+            bootstrap::add_ipv6_services(&api, range).await.map_err(failed("add the IPv6 range of Services"))?;
+        }
         flags.audit.apply(&api)?;
 
         let tasks = Tasks::new("envtest");

@@ -24,6 +24,13 @@ pub fn run(name: &str, replicas: u8, minor: Minor, settings: &Settings, source: 
     let services = ServiceNetwork { base, prefix, ..ServiceNetwork::default() };
 
     let mut cluster = DryRun::of(minor, services, SystemClock.now());
+    if let Some(ipv6) = settings.ipv6.0 {
+        let object = json!({
+            "apiVersion": "networking.k8s.io/v1", "kind": "ServiceCIDR", "metadata": {"name": "kubernetes"},
+            "spec": {"cidrs": [range, ipv6.services.to_string()]}, "status": {"conditions": [{"type": "Ready", "status": "True"}]},
+        });
+        cluster.assume("networking.k8s.io", "servicecidrs", &object);
+    }
     let (mut report, batches) = upload::plan(source);
     for batch in batches {
         let added = cluster.add(batch.iter().map(|(key, value)| (key.as_str(), &value[..])));

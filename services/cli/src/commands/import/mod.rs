@@ -9,6 +9,7 @@
 
 mod dry_run;
 mod encryption;
+mod ipv6;
 mod keys;
 mod settings;
 mod source;
@@ -81,7 +82,11 @@ pub async fn run(api: &Api, output: Output, import: Import) -> Result<(), CliErr
         let report = dry_run::run(&name, replicas, minor, &settings, &source)?;
         check_objects(&report, skip_invalid)?;
         let import = json!({"imported": report.imported, "skipped": report.skipped, "invalid": report.invalid, "issuer": settings.issuer});
-        let result = settings.with_pod_ranges(json!({"name": name, "dryRun": true, "version": minor, "network": settings.network, "import": import}));
+        let mut result =
+            settings.with_pod_ranges(json!({"name": name, "dryRun": true, "version": minor, "network": settings.network, "import": import}));
+        if let Some(ranges) = settings.ipv6_cidrs() {
+            result["ipv6CIDRs"] = ranges.into();
+        }
         let details = details(minor.name(), &settings, &report);
         let summary = format!("Cluster {name} would have {} imported objects.\n{details}\nNothing was created.", report.imported);
         output::result(output, &result, &summary);
@@ -101,7 +106,8 @@ pub async fn run(api: &Api, output: Output, import: Import) -> Result<(), CliErr
         // An older service refuses the field, and offers only its default.
         version: version::choose(source_minor, to.as_deref(), &offered)?.filter(|version| *version != versions.default),
     };
-    let created = api.create_import(&request).await?;
+    let request = types::NewImportRequest::new(request, settings.ipv6_cidrs());
+    let created = api.create_dual_stack_import(&request).await?;
     let upload = Upload::start(api, &name, source.revision).await.map_err(|error| unfinished(&name, error))?;
     let report = upload.send(&source).await.map_err(|error| unfinished(&name, error))?;
     check_objects(&report, skip_invalid).map_err(|error| unfinished(&name, error))?;
@@ -112,7 +118,7 @@ pub async fn run(api: &Api, output: Output, import: Import) -> Result<(), CliErr
         "imported": report.imported, "skipped": report.skipped, "invalid": report.invalid,
         "issuer": settings.issuer, "server": created.server, "tlsServerName": created.tls_server_name,
     });
-    output::result(output, &result, &summary(&created, &settings, &report, request.keys.is_some()));
+    output::result(output, &result, &summary(&created, &settings, &report, request.import.keys.is_some()));
     Ok(())
 }
 
@@ -145,7 +151,9 @@ fn invalid_objects(report: &ImportReport) -> String {
 fn details(version: &str, settings: &Settings, report: &ImportReport) -> String {
     let types::Network { pod_cidr, service_cidr, dns } = &settings.network;
     let pods = [std::slice::from_ref(pod_cidr), &settings.additional_pod_cidrs].concat().join(", ");
-    let mut details = format!("Kubernetes {version}\nServices {service_cidr}, pods {pods}, DNS {dns}, issuer {}\n\nSkipped:\n", settings.issuer);
+    let ipv6 = settings.ipv6.0.map(|ranges| format!("\nIPv6: Services {}, pods {}", ranges.services, ranges.pods)).unwrap_or_default();
+    let mut details =
+        format!("Kubernetes {version}\nServices {service_cidr}, pods {pods}, DNS {dns}, issuer {}{ipv6}\n\nSkipped:\n", settings.issuer);
     for (reason, count) in &report.skipped {
         let _ = writeln!(details, "{count:>7}  {}", printable(reason));
     }

@@ -1,14 +1,16 @@
 //! Recovers the old control plane's flags from the cluster's objects.
 
 use std::fmt;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, Ipv6Addr};
 use std::str::FromStr;
 
 use serde_json::Value;
 use wheelhouse_base::cidr::{self, Ipv4Net};
 use wheelhouse_kinds::fleet::cluster::DEFAULT_POD_CIDR;
+use wheelhouse_kinds::fleet::cluster::settings::{Ipv6Cidrs, SettingType};
 use wheelhouse_tenant_client::types::Network;
 
+use super::ipv6;
 use super::source::Source;
 use crate::error::CliError;
 
@@ -25,6 +27,9 @@ pub struct Overrides {
     /// IPv4 range of pod addresses. Defaults to the snapshot's.
     #[arg(long, value_name = "CIDR")]
     pod_cidr: Option<Cidr>,
+    /// IPv6 ranges of a dual-stack cluster. Defaults to the snapshot's.
+    #[arg(long, value_name = "PODS,SERVICES", value_parser = |text: &str| Ipv6Cidrs::parse(text).map_err(|expected| format!("expected {expected}")))]
+    ipv6_cidrs: Option<Ipv6Cidrs>,
     /// Address of the cluster's DNS Service. Defaults to the snapshot's.
     #[arg(long, value_name = "IP")]
     dns: Option<Ipv4Addr>,
@@ -37,6 +42,7 @@ pub struct Settings {
     pub network: Network,
     /// Only a snapshot of a Wheelhouse cluster has any.
     pub additional_pod_cidrs: Vec<String>,
+    pub ipv6: Ipv6Cidrs,
     pub issuer: String,
 }
 
@@ -48,13 +54,18 @@ impl Overrides {
         let kubeadm: Value = kubeadm.as_str().and_then(|text| serde_norway::from_str(text).ok()).unwrap_or_default();
         let networking = &kubeadm["networking"];
 
-        let api_address: Option<Ipv4Addr> = first(&source.object("services/specs/default/kubernetes")["spec"]["clusterIP"]);
+        let (default_range, flag) = (source.object("servicecidrs/kubernetes"), api_server_flag(source, "--service-cluster-ip-range="));
+        let service_lists = [&default_range["spec"]["cidrs"], &flag, &networking["serviceSubnet"]];
+        let api_service = source.object("services/specs/default/kubernetes");
+        if self.service_cidr.is_none() && first::<Ipv6Addr>(&api_service["spec"]["clusterIP"]).is_some() {
+            let remedy = "to import it without its IPv6 Services, pass an IPv4 --service-cidr and --skip-invalid";
+            return Err(CliError::Usage(format!("the source has IPv6 as its first or only family, which a cluster here cannot have; {remedy}")));
+        }
+        let api_address: Option<Ipv4Addr> = first(&api_service["spec"]["clusterIP"]);
         let addresses = source.objects("services/specs/").filter_map(|service| first(&service["spec"]["clusterIP"]));
         let services = self
             .service_cidr
-            .or_else(|| first(&source.object("servicecidrs/kubernetes")["spec"]["cidrs"]))
-            .or_else(|| first(&api_server_flag(source, "--service-cluster-ip-range=")))
-            .or_else(|| first(&networking["serviceSubnet"]))
+            .or_else(|| service_lists.into_iter().find_map(first))
             .or_else(|| Cidr::around(addresses).filter(|guess| Some(guess.address(1)) == api_address))
             .ok_or_else(|| CliError::Usage("the snapshot does not show an IPv4 range of Service addresses; pass --service-cidr".to_owned()))?;
         if let Some(address) = api_address.filter(|address| *address != services.address(1)) {
@@ -67,7 +78,10 @@ impl Overrides {
         let pods = self.pod_cidr.or_else(|| first(&wheelhouse["podCIDRs"])).or_else(|| first(&networking["podSubnet"]));
         let pods = pods.or_else(|| Cidr::around(node_ranges.map(|range| range.address(0))));
         let listed = wheelhouse["allPodCIDRs"].as_str().filter(|_| self.pod_cidr.is_none()).unwrap_or_default();
-        let additional_pod_cidrs = listed.split(',').skip(1).map(str::to_owned).collect();
+        let additional_pod_cidrs = listed.split(',').skip(1).filter(|range| !range.contains(':')).map(str::to_owned).collect();
+        let nodes = source.objects("minions/").map(|mut node| node["spec"]["podCIDRs"].take());
+        let ipv6 = self.ipv6_cidrs.map_or_else(|| ipv6::find(&service_lists, &[&wheelhouse["allPodCIDRs"], &networking["podSubnet"]], nodes), Ok);
+        let ipv6 = ipv6.inspect_err(|cause| crate::output::warn(&format!("the cluster gets only IPv4, unless you pass --ipv6-cidrs: {cause}")));
         let dns = self.dns.or_else(|| first(&wheelhouse["clusterDNS"]));
         let dns = dns.or_else(|| first(&source.object("services/specs/kube-system/kube-dns")["spec"]["clusterIP"]));
         let network = Network {
@@ -77,11 +91,17 @@ impl Overrides {
         };
         let issuer = self.issuer.or_else(|| api_server_flag(source, "--service-account-issuer=").as_str().map(str::to_owned));
         let domain = networking["dnsDomain"].as_str().unwrap_or("cluster.local");
-        Ok(Settings { network, additional_pod_cidrs, issuer: issuer.unwrap_or_else(|| format!("https://kubernetes.default.svc.{domain}")) })
+        let issuer = issuer.unwrap_or_else(|| format!("https://kubernetes.default.svc.{domain}"));
+        Ok(Settings { network, additional_pod_cidrs, ipv6: ipv6.unwrap_or_default(), issuer })
     }
 }
 
 impl Settings {
+    /// The value of the setting `ipv6CIDRs`, if the cluster is dual-stack.
+    pub fn ipv6_cidrs(&self) -> Option<Vec<String>> {
+        self.ipv6.0.map(|ranges| vec![ranges.pods.to_string(), ranges.services.to_string()])
+    }
+
     /// Adds `additionalPodCIDRs` to a spec or a result if there are any.
     pub fn with_pod_ranges(&self, mut object: Value) -> Value {
         if !self.additional_pod_cidrs.is_empty() {
@@ -159,6 +179,12 @@ mod tests {
             ("pods/kube-system/kube-apiserver-a", json!({"spec": {"containers": [{"command": ["--service-account-issuer=https://a.example"]}]}})),
         ];
         assert_eq!(complete(Overrides::default(), &objects).as_deref(), Ok("10.96.0.0/12 192.168.0.0/17 10.96.0.10 https://a.example"));
+    }
+
+    #[test]
+    fn a_source_with_ipv6_first_is_refused() {
+        let objects = [("services/specs/default/kubernetes", json!({"spec": {"clusterIP": "fd00::1"}}))];
+        assert!(complete(Overrides::default(), &objects).unwrap_err().contains("IPv6 as its first or only family"));
     }
 
     #[test]

@@ -78,6 +78,7 @@ const REST: &str = "
     PATCH,DELETE     /v1/clusters/{name}/node-groups/{group}     admin   cluster
     POST             /v1/clusters/{name}/extend                  admin   cluster
     GET              /v1/clusters/{name}/maintenance             viewer  cluster
+    GET              /v1/clusters/{name}/paths                   viewer  cluster
     GET              /v1/clusters/{name}/agents                  viewer  cluster
     POST             /v1/clusters/{name}/agents                  admin   cluster
     GET              /v1/clusters/{name}/join-script             admin   cluster
@@ -164,6 +165,7 @@ const CONSOLE: &str = "
     POST      /clusters/{name}/node-groups/{group}/delete  admin   cluster
     GET       /clusters/{name}/maintenance                 viewer  cluster
     POST      /clusters/{name}/extend                      admin   cluster
+    GET       /clusters/{name}/paths                       viewer  cluster
     GET       /clusters/{name}/agents                      viewer  cluster
     POST      /clusters/{name}/agents                      admin   cluster
     POST      /clusters/{name}/node-tokens/script          admin   cluster

@@ -1,15 +1,17 @@
 //! `node-ipam-controller`: gives each node a /24 of the cluster's pod ranges.
 //!
 //! The /24s of all ranges are numbered in order, and a node gets the lowest free one, so a range is used only when those before it are full.
+//! In a dual-stack cluster, the node with the nth /24 also gets the nth /64 of the IPv6 range.
 
 use std::collections::BTreeMap;
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::Node;
 use serde_json::{Value, json};
+use wheelhouse_base::cidr::{self, IpNet};
 
 use super::{NODES, SERVICE_ACCOUNT, condition, note};
 use crate::fleet::cluster::DEFAULT_POD_CIDR;
@@ -30,6 +32,7 @@ const REASON: &str = "CIDRNotAvailable";
 
 pub struct NodeIpamController {
     pools: Vec<Pool>,
+    ipv6: Option<IpNet>,
 }
 
 /// One pod range.
@@ -65,7 +68,7 @@ impl Default for NodeIpamController {
 impl NodeIpamController {
     /// `range` is the cluster's first pod range in CIDR notation, e.g. `10.244.0.0/16`.
     pub fn new(range: &str) -> Result<Self, PodRangeError> {
-        let mut controller = Self { pools: Vec::new() };
+        let mut controller = Self { pools: Vec::new(), ipv6: None };
         controller.add(range)?;
         Ok(controller)
     }
@@ -76,6 +79,26 @@ impl NodeIpamController {
         let first = self.count();
         self.pools.push(Pool { base: ip & (u32::MAX << (32 - prefix)), parts: first..first + (1 << (NODE_PREFIX - prefix)) });
         Ok(())
+    }
+
+    /// Gives new nodes a /64 of this range too.
+    #[must_use]
+    pub fn with_ipv6(self, range: Option<IpNet>) -> Self {
+        Self { ipv6: range, ..self }
+    }
+
+    fn ipv6_range(&self, part: u32) -> Option<String> {
+        let range = self.ipv6?;
+        let first = Ipv6Addr::from_bits(u128::from(subnet_number(range.network())?.checked_add(part.into())?) << 64);
+        range.contains(&IpAddr::V6(first)).then(|| format!("{first}/64"))
+    }
+
+    /// The parts whose /64 a node's range touches.
+    fn ipv6_parts(&self, held: &str) -> Option<Range<u32>> {
+        let (own, held) = (self.ipv6?, cidr::parse(held)?);
+        let (base, end) = (subnet_number(own.network())?, subnet_number(own.broadcast())?);
+        let number = |subnet: u64| u32::try_from(subnet.clamp(base, end + 1) - base).unwrap_or(u32::MAX).min(self.count());
+        Some(number(subnet_number(held.network())?)..number(subnet_number(held.broadcast())?.saturating_add(1)))
     }
 
     /// How many nodes fit.
@@ -90,13 +113,14 @@ impl NodeIpamController {
 
     fn parts_of(&self, node: &Node) -> Vec<Range<u32>> {
         let touched = ranges(node).filter_map(|range| parse(range)).flat_map(|range| self.pools.iter().map(move |pool| pool.touched(range)));
+        let touched = touched.chain(ranges(node).filter_map(|range| self.ipv6_parts(range)));
         let mut parts: Vec<_> = touched.filter(|parts| !parts.is_empty()).collect();
         parts.dedup();
         parts
     }
 
     /// Allocates a pod CIDR for a node. A retry gets the same one, unless another node has taken it.
-    fn allocate(&self, name: &Arc<str>, view: &View, memory: &mut Allocations) -> Option<String> {
+    fn allocate(&self, name: &Arc<str>, view: &View, memory: &mut Allocations) -> Option<Vec<String>> {
         if memory.holders.is_empty() {
             memory.holders = vec![0; self.count() as usize];
             for node in view.list::<Node>(None) {
@@ -107,7 +131,7 @@ impl NodeIpamController {
         memory.set(name, Vec::new());
         let part = given.filter(|part| memory.is_free(*part)).or_else(|| memory.lowest_free())?;
         memory.set(name, std::iter::once(part..part + 1).collect());
-        self.range(part)
+        Some([self.range(part)?].into_iter().chain(self.ipv6_range(part)).collect())
     }
 
     fn report_exhaustion(&self, key: &Key, node: &Node, cx: &Context<'_>, plan: &mut Plan) {
@@ -167,6 +191,12 @@ impl Allocations {
     }
 }
 
+/// The upper half of an IPv6 address, which numbers its /64.
+fn subnet_number(address: IpAddr) -> Option<u64> {
+    let IpAddr::V6(address) = address else { return None };
+    u64::try_from(address.to_bits() >> 64).ok()
+}
+
 fn parse(range: &str) -> Option<(u32, u8)> {
     let (ip, prefix) = wheelhouse_base::cidr::split::<Ipv4Addr>(range)?;
     (1..=32).contains(&prefix).then_some((ip.into(), prefix))
@@ -198,8 +228,12 @@ impl Reconciler for NodeIpamController {
             if condition(&node, CONDITION).is_some() {
                 plan.operations.push(patch_condition(key, &node, json!({"type": CONDITION, "$patch": "delete"})));
             }
-        } else if let Some(range) = self.allocate(&key.name, view, memory) {
-            let patch = json!({"metadata": {"uid": node.metadata.uid}, "spec": {"podCIDR": range, "podCIDRs": [range]}});
+        } else if let Some(given) = self.allocate(&key.name, view, memory) {
+            if let (Some(range), [_]) = (self.ipv6, &given[..]) {
+                let message = format!("Node {} gets only IPv4, because the IPv6 pod range {range} is full", key.name);
+                plan.events.push(note(&key.name, text(&node.metadata.uid), "IPv6CIDRNotAvailable", message));
+            }
+            let patch = json!({"metadata": {"uid": node.metadata.uid}, "spec": {"podCIDR": given[0], "podCIDRs": given}});
             plan.operations.push(Operation::Patch { resource: NODES, key: key.clone(), subresource: "", strategy: PatchStrategy::Merge, patch });
         } else {
             self.report_exhaustion(key, &node, cx, &mut plan);
@@ -247,6 +281,20 @@ mod tests {
         assert!(ask(&world, "b").is_empty());
         let full = ask(&world, "e");
         assert_eq!((given(&full), full.events[0].reason.as_str(), full.requeue_at.is_some()), (None, "CIDRNotAvailable", true));
+    }
+
+    #[test]
+    fn a_dual_stack_node_gets_the_ipv6_range_of_its_number_while_there_is_one() {
+        let ipam = NodeIpamController::new("10.244.0.0/15").unwrap().with_ipv6(cidr::parse("fd00:0:0:100::/56"));
+        let ask = |held: &[&str]| {
+            let world = held.iter().enumerate().fold(World::new(), |world, (index, range)| world.with(&node(&format!("n{index}"), range)));
+            let plan = ipam.reconcile(&Key::cluster("new"), world.with(&node("new", "")).view(), &context(), &mut Allocations::default());
+            let [Operation::Patch { patch, .. }] = &plan.operations[..] else { panic!("{:?}", plan.operations) };
+            (patch["spec"]["podCIDRs"].clone(), plan.events.len())
+        };
+        assert_eq!(ask(&["10.244.0.0/24", "fd01::/64", "fd00::/64"]), (json!(["10.244.1.0/24", "fd00:0:0:101::/64"]), 0));
+        assert_eq!(ask(&["10.244.0.0/24", "fd00:0:0:101::/80", "fd00:0:0:102::/63"]), (json!(["10.244.4.0/24", "fd00:0:0:104::/64"]), 0));
+        assert_eq!(ask(&["10.244.0.0/16"]), (json!(["10.245.0.0/24"]), 1));
     }
 
     #[test]

@@ -15,6 +15,7 @@
 
 mod definition;
 mod duration;
+mod ipv6;
 mod parameters;
 pub mod table;
 #[cfg(test)]
@@ -33,7 +34,8 @@ use wheelhouse_schema::Schema;
 
 pub use self::definition::{Setting, Shape, Typed};
 pub use self::duration::duration;
-pub use self::parameters::{AutoUpgrade, PortRange, Scoring};
+pub use self::ipv6::{Ipv6Cidrs, Ipv6Ranges};
+pub use self::parameters::{AutoUpgrade, PodEncryption, PortRange, Scoring};
 use self::table::ALL;
 pub use self::types::{Choice, Record, SettingType, Size};
 pub use self::window::{Occurrence, Window};

@@ -31,6 +31,36 @@ impl Choice for AutoUpgrade {
     const ALL: &'static [(Self, &'static str)] = &[(Self::Agents, "agents"), (Self::Version, "version")];
 }
 
+/// Whether pod traffic between nodes goes through WireGuard. A stricter value is greater.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum PodEncryption {
+    #[default]
+    Off,
+    /// Between nodes that both have a key.
+    Preferred,
+    /// A node without a key is cut off.
+    Required,
+}
+
+impl PodEncryption {
+    /// The key in the ConfigMap `kube-system/wheelhouse-network`, which is absent while encryption is off.
+    pub const KEY: &'static str = "podEncryption";
+
+    /// Reads the ConfigMap's value. An unknown one, such as a typo or a newer build's, must not turn encryption off.
+    pub fn published(text: Option<&str>) -> Self {
+        text.map_or(Self::Off, |text| Self::parse(text.trim()).unwrap_or(Self::Required))
+    }
+
+    pub fn as_str(self) -> &'static str {
+        Self::ALL.iter().find(|(value, _)| *value == self).map_or("", |(_, name)| name)
+    }
+}
+
+impl Choice for PodEncryption {
+    const ALL: &'static [(Self, &'static str)] = &[(Self::Off, "off"), (Self::Preferred, "preferred"), (Self::Required, "required")];
+}
+
 /// Includes both ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PortRange {
@@ -52,6 +82,13 @@ impl SettingType for PortRange {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn published_encryption_is_off_only_if_it_is_absent_or_says_so() {
+        use PodEncryption::{Off, Preferred, Required};
+        let texts = [None, Some("off"), Some("Preferred\n"), Some("required"), Some(""), Some("strict")];
+        assert_eq!(texts.map(PodEncryption::published), [Off, Off, Preferred, Required, Required, Required]);
+    }
 
     #[test]
     fn port_range_has_two_ports_in_order() {

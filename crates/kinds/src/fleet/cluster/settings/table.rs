@@ -5,7 +5,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use serde_json::{Map, Value};
 
-use super::{AutoUpgrade, PortRange, Record, Scoring, Setting, Size, Window};
+use super::{AutoUpgrade, Ipv6Cidrs, PodEncryption, PortRange, Record, Scoring, Setting, Size, Window};
 use crate::fleet::Role;
 
 /// The cluster's leader carries it out. `wheelhouse-tenant-types` has the record's struct, `Order`.
@@ -87,6 +87,15 @@ super::definition::declare! {
         is_cloned: true,
     } where |period| if (5..=3600).contains(&period.as_secs()) { Ok(()) } else { Err("must be from 5s to 1h".to_owned()) };
 
+    IPV6_CIDRS: Ipv6Cidrs = {
+        name: "ipv6CIDRs",
+        description: "Makes the cluster dual-stack for good: an IPv6 range for pods, /48 to /56, and one for Services, /64 to /120.",
+        example: super::ipv6::EXAMPLE,
+        role: Some(Role::Admin),
+        is_cloned: true,
+        is_permanent: true,
+    };
+
     MACHINE_MAX_AGE: Option<Duration> = {
         name: "machineMaxAge",
         description: "The age from which the maintenance window replaces a node group's machine, at least 1d. One with volumes stays.",
@@ -116,6 +125,15 @@ super::definition::declare! {
         description: "The ports that Services can get as node ports. Services keep those that they have.",
         default: "30000-32767",
         example: "20000-32767",
+        role: Some(Role::Admin),
+        is_cloned: true,
+    };
+
+    POD_ENCRYPTION: PodEncryption = {
+        name: "podEncryption",
+        description: "Whether WireGuard carries pod traffic between nodes: off, preferred where both nodes have a key, or required.",
+        default: "off",
+        example: "required",
         role: Some(Role::Admin),
         is_cloned: true,
     };
