@@ -71,6 +71,18 @@ resource "aws_vpc_security_group_ingress_rule" "from_peers" {
   tags                         = local.tags
 }
 
+resource "aws_vpc_security_group_ingress_rule" "mesh" {
+  count = length(var.mesh_cidr_blocks)
+
+  security_group_id = aws_security_group.nodes.id
+  description       = "WireGuard from nodes at other sites"
+  cidr_ipv4         = var.mesh_cidr_blocks[count.index]
+  ip_protocol       = "udp"
+  from_port         = 51820
+  to_port           = 51820
+  tags              = local.tags
+}
+
 resource "aws_vpc_security_group_egress_rule" "outwards" {
   security_group_id = aws_security_group.nodes.id
   description       = "The service, images, packages"
@@ -168,8 +180,9 @@ resource "aws_launch_template" "node" {
   tags                   = local.tags
 
   user_data = base64encode(templatefile("${path.module}/templates/node.sh.tftpl", {
-    script         = file("${path.module}/files/wheelhouse-instance")
-    install_restic = var.install_restic
+    script            = file("${path.module}/files/wheelhouse-instance")
+    install_restic    = var.install_restic
+    install_wireguard = var.install_wireguard
     settings = {
       METADATA_URL   = var.metadata_url
       REGION         = local.region

@@ -55,6 +55,25 @@ variable "install_restic" {
   nullable    = false
 }
 
+variable "install_wireguard" {
+  description = "Installs wireguard-tools, which `podEncryption` needs. Changing it replaces the nodes, and that erases their `node-disk` volumes."
+  type        = bool
+  default     = false
+  nullable    = false
+}
+
+variable "mesh_cidr_blocks" {
+  description = "IPv4 CIDRs from which nodes at other sites may reach WireGuard, on UDP port 51820."
+  type        = list(string)
+  default     = []
+  nullable    = false
+
+  validation {
+    condition     = alltrue([for block in var.mesh_cidr_blocks : can(cidrnetmask(block))])
+    error_message = "Each entry must be an IPv4 CIDR, such as 203.0.113.0/24."
+  }
+}
+
 variable "disk_gib" {
   description = "Size of the root volume in GiB."
   type        = number
