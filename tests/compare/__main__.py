@@ -14,7 +14,7 @@ import sys
 from collections.abc import Iterable
 from pathlib import Path
 
-from . import admission, catalog, controllers, generate, inputs, intended, packing, round_trip, sandbox, servers
+from . import admission, catalog, controllers, families, generate, inputs, intended, packing, round_trip, sandbox, servers
 from .case import Case, Verb
 from .client import Client, Request
 from .report import Report
@@ -48,7 +48,11 @@ def main() -> int:
             both = servers.running(programs, (), packing.CONTROLLERS, packing.OUR_FLAGS, fallback=packing.OUR_MINOR, scheduler_profile=packing.PROFILE)
             with both as (stock, ours):
                 return packing.compare(stock, ours, range(options.seed, options.seed + (options.cases or packing.DEFAULT_CASES)))
-        with servers.running(programs) as (stock, ours):
+        is_dual = options.dual_stack or options.families
+        with servers.running(programs, families.STOCK_FLAGS if is_dual else (), our_flags=families.OUR_FLAGS if is_dual else ()) as (stock, ours):
+            if options.families:
+                count = families.DEFAULT_CASES if options.cases is None and options.seconds is None else options.cases
+                return families.compare(stock, ours, itertools.islice(itertools.count(options.seed), count), options.seconds or math.inf)
             if options.protobuf:
                 return round_trip.compare(stock, ours, programs.ours, bases, options.fixtures)
             return _compare(stock, ours, bases, saved, options)
@@ -76,6 +80,8 @@ def _parser() -> argparse.ArgumentParser:
     mode.add_argument("--inputs", nargs="*", choices=list(inputs.PARTS), help="compare which spellings and certificates are accepted instead")
     mode.add_argument("--controllers", action="store_true", help="compare controllers instead; a case is the sequence of one seed, from --seed on")
     mode.add_argument("--packing", action="store_true", help="compare where both schedulers place a pod with MostAllocated instead")
+    mode.add_argument("--dual-stack", action="store_true", help="give both servers an IPv6 range for Services too")
+    mode.add_argument("--families", action="store_true", help="compare Services' IP families and addresses on dual-stack servers instead")
     mode.add_argument("--admission", action="store_true", help="compare requests under admission policies and webhooks instead")
     parser.add_argument("--in-namespace", action="store_true", help=argparse.SUPPRESS)
     return parser

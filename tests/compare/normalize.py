@@ -17,6 +17,7 @@ _MASKS = [
         (r'(esourceVersion\\*": ?\\*")\d+', r"\1<version>"),
         (r"20(?!20)\d\d-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z", "<now>"),
         (r"10\.96\.(?!0\.77\b)\d+\.\d+", "<cluster IP>"),
+        (r"fd00:96::[0-9a-f]{3,4}\b", "<second cluster IP>"),
         (r'(odePort\\*": ?|value: )(?!3007[67])3[0-2]\d{3}\b', r"\g<1>32767"),
         (r":3[0-2]\d{3}/", ":<node port>/"),
         (r"kube-api-access-\w{5}", "kube-api-access-<random>"),

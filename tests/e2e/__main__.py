@@ -23,6 +23,8 @@ from .selection import RULES, Selection, is_conformance, is_serial
 from .suite import Suite
 
 NODES = 3
+# In every request and response between the tests' pods. The nodes' own traffic uses TLS.
+MARKER = "HTTP/1."
 # Nodes remove unused images once less than 15 % of their disk is available. A run needs a few per cent more.
 MIN_AVAILABLE = 0.2
 REPORT = Path(os.environ.get("REPORT_DIR", "e2e-report")).absolute()
@@ -55,6 +57,8 @@ def parse() -> argparse.Namespace:
     cluster.add_argument("--vm", action="store_true", help="run the tests of resizes and pod-level resources, on the node of `make vm-test`")
     cluster.add_argument("--version", metavar="V", help="the cluster's Kubernetes version, which must be that of E2E_TEST (default: v1.36)")
     parser.add_argument("--conformance", action="store_true", help="run the conformance tests instead of the others")
+    parser.add_argument("--dual-stack", action="store_true", help="on a dual-stack cluster, with the tests that need one")
+    parser.add_argument("--mesh", action="store_true", help="with encryption and two nodes behind NAT; fails if plain HTTP shows on an uplink")
     parser.add_argument("--focus", type=pattern, default=re.compile(""), metavar="REGEX", help="only the selected tests whose name matches")
     parser.add_argument("--only", choices=("parallel", "serial"), help="only the tests that share a cluster, or that need it alone")
     parser.add_argument("--shard", type=shard, default=(0, 1), metavar="I/N", help="one of N parts, for runs side by side")
@@ -87,7 +91,7 @@ def choose(names: list[str], selection: Selection, arguments: argparse.Namespace
     return schedule.shard(names, *arguments.shard)
 
 
-def start_cluster(names: list[str], version: str | None, in_vm: bool) -> None:
+def start_cluster(names: list[str], arguments: argparse.Namespace) -> None:
     """Starts the cluster, and this program again inside it."""
     images = required("E2E_IMAGES", "a folder with archives of the suite's images")
     if os.geteuid() != 0:
@@ -99,11 +103,15 @@ def start_cluster(names: list[str], version: str | None, in_vm: bool) -> None:
     chosen = REPORT / f"{uuid.uuid4().hex[:8]}.chosen"
     chosen.write_text(json.dumps(names))
     sandbox = [f"{os.environ['CARGO_TARGET_DIR']}/release/wheelhouse-sandbox", f"--machines={NODES}", "--own-namespaces", f"--images={images}"]
-    if version:
-        sandbox.append(f"--kubernetes-version={version}")
+    if arguments.version:
+        sandbox.append(f"--kubernetes-version={arguments.version}")
+    if arguments.dual_stack:
+        sandbox.append("--dual-stack")
+    if arguments.mesh:
+        sandbox += ["--mesh", f"--marker={MARKER}"]
     # vm-test clears the environment.
     variables = [f"{name}={os.environ[name]}" for name in ("E2E_TEST", "REPORT_DIR") if name in os.environ]
-    launcher = ["tools/suites/vm-test", f"--archives={images}", "--", "env", *variables] if in_vm else ["tools/isolate", *sandbox, "--"]
+    launcher = ["tools/suites/vm-test", f"--archives={images}", "--", "env", *variables] if arguments.vm else ["tools/isolate", *sandbox, "--"]
     try:
         ran = subprocess.run([*launcher, sys.executable, "-m", "e2e", *sys.argv[1:], f"--inside={chosen}"], check=False)
     finally:
@@ -141,6 +149,8 @@ def main() -> int:
     selection = Selection.parse(RULES.read_text())
     if arguments.vm:
         selection = selection.for_vm()
+    elif arguments.dual_stack:
+        selection = selection.for_dual_stack()
     names = suite.names() or sys.exit(f"{suite.program} lists no tests; is it Kubernetes' e2e.test?")
     chosen = choose(names, selection, arguments) or sys.exit("no selected test matches the options")
     if arguments.list:
@@ -150,7 +160,7 @@ def main() -> int:
     earlier = results.read(RESULTS)
     done = {name for name, result in results.latest(earlier).items() if arguments.resume and result.status != "failed"}
     if remaining := [name for name in chosen if name not in done]:
-        start_cluster(remaining, arguments.version, arguments.vm)
+        start_cluster(remaining, arguments)
     recorded = results.read(RESULTS)
     latest = results.latest(recorded)
     (REPORT / "e2e-results.md").write_text(table.render(names, selection, latest))

@@ -38,6 +38,9 @@ class Selection:
         """Selects the tests of resizes and pod-level resources, whatever the rules leave out."""
         return Selection([Rule("All but resizes and pod-level resources", f"^(?!.*({FOR_VM}))", "They run without `--vm`")], self.failing)
 
+    def for_dual_stack(self) -> "Selection":
+        return Selection([rule for rule in self.left_out if "IPv6DualStack" not in rule.pattern], self.failing)
+
     def why_left_out(self, name: str) -> Rule | None:
         """A conformance test is never left out."""
         return None if is_conformance(name) else first_match(self.left_out, name)

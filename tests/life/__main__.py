@@ -33,6 +33,7 @@ def _arguments() -> argparse.Namespace:
     parser.add_argument("--older-nft", type=path, help="an nft such as 1.0.2, for older_nft")
     parser.add_argument("--daemons", type=path, help="unpacked packages of systemd and NetworkManager; see tests/life/daemons.py")
     parser.add_argument("--always-tunnel", action="store_true", help="join all machines with this flag")
+    parser.add_argument("--mesh", action="store_true", help="in a dual-stack cluster that requires encryption, with machines behind NAT")
     parser.add_argument("--parallel", type=int, default=4, help="machines at once (default: 4)")
     arguments = parser.parse_intermixed_args()
     if not arguments.stories and not arguments.seeds:
@@ -47,9 +48,10 @@ def main() -> int:
     if _INSIDE not in os.environ:
         os.execve("tools/isolate", ["tools/isolate", sys.executable, "-m", "life", *sys.argv[1:]], {**os.environ, _INSIDE: "1"})
     programs = Programs(arguments.agent or arguments.programs / "wheelhouse-node", arguments.older_agent, arguments.older_nft, arguments.daemons)
-    stories = {f"story-{number}": told for number, told in enumerate(arguments.stories)} | {f"seed-{seed}": story.draw(seed) for seed in arguments.seeds}
+    stories = {f"story-{number}": told for number, told in enumerate(arguments.stories)}
+    stories |= {f"seed-{seed}": story.draw(seed, arguments.mesh) for seed in arguments.seeds}
     flags = ["--always-tunnel"] if arguments.always_tunnel else []
-    with tempfile.TemporaryDirectory(prefix="life-") as folder, site.running(arguments.programs, Path(folder), flags) as shared:
+    with tempfile.TemporaryDirectory(prefix="life-") as folder, site.running(arguments.programs, Path(folder), flags, arguments.mesh) as shared:
 
         def holds(name: str) -> bool:
             started = time.monotonic()
@@ -57,12 +59,13 @@ def main() -> int:
             print(f"{name} {stories[name]} ({time.monotonic() - started:.0f} s): {'FAILED at ' + failure if failure else 'ok'}", flush=True)
             return failure is None
 
-        witness = story.start_witness(shared, programs)
+        witnesses = story.start_witnesses(shared, programs)
         try:
             with ThreadPoolExecutor(arguments.parallel) as pool:
                 held = sum(pool.map(holds, stories))
         finally:
-            witness.destroy()
+            for witness in witnesses:
+                witness.destroy()
     print(f"{held} of {len(stories)} lives hold")
     return 0 if held == len(stories) else 1
 

@@ -64,7 +64,7 @@ def agent_restart(life: Life) -> None:
 
 def rollback_and_upgrade(life: Life) -> None:
     """Only where the older agent can work."""
-    if life.programs.older_agent is None or life.machine.boot_scripts or _has_fixed_address(life) or (life.machine.disk / "bin/nft").exists():
+    if life.programs.older_agent is None or life.site.has_mesh or life.machine.boot_scripts or _has_fixed_address(life) or (life.machine.disk / "bin/nft").exists():
         return
     if life.machine.run("cat /etc/resolv.conf").split()[-1] not in (GATEWAY, SECOND_RESOLVER):
         return
@@ -95,7 +95,7 @@ def containerd_update(life: Life) -> None:
 def dhcp(life: Life) -> None:
     if not _has_fixed_address(life):
         machine, old = life.machine, life.machine.address
-        machine.address = life.site.new_address()
+        machine.address = life.machine.new_address()
         promote = "echo 1 >/proc/sys/net/ipv4/conf/eth0/promote_secondaries"
         machine.run(f"{promote}; ip address add {machine.address}/16 brd + dev eth0; ip address del {old}/16 dev eth0")
         until("the kubelet's certificate has the new address", lambda: _serves_its_address(life), NAMING_SECONDS)
@@ -104,7 +104,7 @@ def dhcp(life: Life) -> None:
 def reboot_with_another_address(life: Life) -> None:
     life.machine.cut_power()
     if not _has_fixed_address(life):
-        life.machine.address = life.site.new_address()
+        life.machine.address = life.machine.new_address()
     _boot(life)
     until("the kubelet's certificate has the new address", lambda: _serves_its_address(life), NAMING_SECONDS)
 
@@ -159,8 +159,14 @@ def check_command(life: Life) -> None:
 
 
 def network_drops_pod_addresses(life: Life) -> None:
+    """The mesh is not affected."""
     rules = "type filter hook postrouting priority 0; oifname eth0 ip saddr 10.244.0.0/16 drop; udp dport 8472 drop;"
     life.machine.run(f"nft 'table ip cloud {{ chain out {{ {rules} }}; }}'")
+    if life.site.has_mesh:
+        life.machine.run("nft flush chain ip cloud out; nft add rule ip cloud out oifname eth0 ip saddr 10.244.0.0/16 ip daddr 10.244.0.0/16 drop")
+        life.check()
+        life.machine.run("nft delete table ip cloud")
+        return
     # The condition has the reason of its first finding.
     reason = "" if life.warnings else "OtherNodesUnreachable"
     life.until_named(f"NetworkDegraded=True {reason}.*cannot reach the pod network of .*--always-tunnel")
@@ -190,7 +196,7 @@ def slow_runc(life: Life) -> None:
 
 
 def _addresses(life: Life) -> int:
-    return life.machine.run(f"ls {_ADDRESS_RECORDS}").count("address-")
+    return life.machine.run(f"ls {_ADDRESS_RECORDS}").count("address-10.")
 
 
 def full_pod_cidr(life: Life) -> None:
@@ -315,7 +321,8 @@ def join_again(life: Life) -> None:
         raise Violation(f"a join with a taint that the Node will not get said: {said}")
 
     def change(life: Life) -> None:
-        succeeded, said = life.machine.join(f"--mtu={mtu}", f"--labels=mtu{mtu}=true")
+        sites = [flag for flag in life.flags if flag.startswith("--labels=network.")]
+        succeeded, said = life.machine.join(f"--mtu={mtu}", f"--labels=mtu{mtu}=true", *sites)
         if not succeeded:
             raise Violation(f"the second join failed: {said}")
 

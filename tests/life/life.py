@@ -11,11 +11,13 @@ from .site import TIMEOUT_SECONDS, Json, Site, Violation, until
 
 NAMING_SECONDS = 30
 WITNESS = "witness"
+# Only with the mesh. It is behind NAT, and its Service has only IPv6.
+FAR_WITNESS = "witness-far"
 # Sets the exit code only when all works, and otherwise logs the step that does not.
 _CHECK = """step() {{ until busybox timeout 2 "$@" >/dev/null 2>&1; do echo "failing: $*"; sleep 1; done; }}
 cat /etc/resolv.conf; echo mtu $(cat /sys/class/net/eth0/mtu)
 step nslookup -type=a witness.default.svc.cluster.local.
-step wget -qO- http://witness.default.svc.cluster.local./
+for name in {witnesses}; do step wget -qO- http://$name.default.svc.cluster.local./; done
 step sh -c 'nslookup -type=a "$(cat /proc/sys/kernel/random/uuid).{domain}." | grep 192.0.2.53'
 echo works"""
 _NETWORK = "ip -brief address | grep -v ^whl; ip route; nft --stateless list ruleset; cat /proc/sys/net/ipv4/ip_forward"
@@ -93,12 +95,15 @@ class Life:
         for warning in self.warnings:
             self.until_named(warning)
         until(f"the Node has the address {self.machine.address}", self._has_address, NAMING_SECONDS)
-        pod = self.create_pod(_CHECK.format(domain=self.outside_domain), restartPolicy="Never", securityContext={"runAsUser": 1000})
+        script = _CHECK.format(domain=self.outside_domain, witnesses=f"{WITNESS} {FAR_WITNESS}" if self.site.has_mesh else WITNESS)
+        pod = self.create_pod(script, restartPolicy="Never", securityContext={"runAsUser": 1000})
         log = until(lambda: f"a pod works; it says: {self._log(pod)[-200:]!r}; the Node says: {self.complaints()}", lambda: self._final_log(pod))
         for line in self.pod_lines.values():
             if not re.search(line, log):
                 raise Violation(f"a new pod lacks /{line}/: {log}")
         self.site.text("DELETE", pod)
+        if self.site.has_mesh and (plain := re.findall(r"^10\.244\..* via .*", self.machine.run("ip route"), re.MULTILINE)):
+            raise Violation(f"pod traffic has routes past the mesh: {plain}")
         self.check_machine()
 
     def check_machine(self) -> None:

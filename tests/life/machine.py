@@ -15,12 +15,37 @@ _COPIED = ("passwd", "group", "nsswitch.conf", "hosts", "os-release", "alternati
 _CGROUPS = Path("/sys/fs/cgroup")
 
 
+class Nat:
+    """A router between one machine and the LAN. It answers ARP for the LAN, so the machine is configured like any other."""
+
+    def __init__(self, site: Site) -> None:
+        number = next(site.nats)
+        self.name = f"nat-{number}"
+        prefix, first = f"198.18.{128 + number // 8}", number % 8 * 32
+        self.addresses = (f"{prefix}.{first + host}" for host in range(2, 31))
+        self.block, outer = f"{prefix}.{first}/27", site.new_address()
+        shell(f"""ip netns add {self.name}; ip link add name {self.name} master lan up type veth peer name wan netns {self.name}""")
+        # Only the test may connect to the machine, for its kubelet's certificate.
+        rules = f"""table ip nat {{ chain out {{ type nat hook postrouting priority srcnat; oifname wan masquerade fully-random; }};
+            chain in {{ type filter hook forward priority 0; ip saddr {GATEWAY} tcp dport 10250 accept; iifname wan ct state new drop; }}; }}"""
+        self.run(f"""ip link set wan up; ip address add {outer}/16 dev wan; ip link add inside up type bridge; ip route add {self.block} dev inside
+            cd /proc/sys/net/ipv4; echo 1 >ip_forward; echo 1 >conf/inside/proxy_arp; echo 0 >neigh/inside/proxy_delay; nft {shlex.quote(rules)}""")
+        shell(f"ip route add {self.block} via {outer}")
+
+    def run(self, script: str) -> None:
+        shell(f"ip netns exec {self.name} sh -ec {shlex.quote(script)}")
+
+    def destroy(self) -> None:
+        shell(f"ip route del {self.block}; ip netns del {self.name}")
+
+
 class Machine:
     def __init__(self, site: Site, name: str, agent: Path) -> None:
         self.site = site
         self.name = name
         self.hostname = name
-        self.address = site.new_address()
+        self.nat: Nat | None = None
+        self.address = self.new_address()
         self.folder = site.folder / name
         self.disk = self.folder / "disk"
         self.cgroup = f"{site.folder.name}-{name}"
@@ -35,6 +60,9 @@ class Machine:
         self.new_machine_id()
         self.install("wheelhouse-node", agent)
 
+    def new_address(self) -> str:
+        return self.site.new_address() if self.nat is None else next(self.nat.addresses)
+
     def new_machine_id(self) -> None:
         (self.disk / "etc/machine-id").write_text(f"{uuid.uuid4().hex}\n")
 
@@ -47,7 +75,8 @@ class Machine:
         with (self.folder / "console").open("a") as log:
             self._first = subprocess.Popen([*unshare, Path(__file__).with_name("machine.sh"), self.folder, self.hostname], stdout=log, stderr=log)
         until(f"{self.name} boots", lambda: (self.folder / "pid").exists() and (self.folder / "pid").read_text())
-        shell(f"ip link add name to-{self._pid()} master lan up type veth peer name eth0 netns {self._pid()}")
+        run, bridge = (shell, "lan") if self.nat is None else (self.nat.run, "inside")
+        run(f"ip link add name to-{self._pid()} master {bridge} up type veth peer name eth0 netns {self._pid()}")
         network = f"ip link set lo up; ip link set eth0 up; ip address add {self.address}/16 brd + dev eth0; ip route add default via {GATEWAY}"
         for script in (network, *self.boot_scripts):
             self.run(script)
@@ -63,6 +92,8 @@ class Machine:
     def destroy(self) -> None:
         self.cut_power()
         shell(f"umount --lazy {self.disk}")
+        if self.nat is not None:
+            self.nat.destroy()
 
     def attempt(self, script: str) -> tuple[bool, str]:
         """Whether the script succeeds in the user's shell, and what it prints. It must redirect the output of what it leaves running."""

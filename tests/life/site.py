@@ -57,6 +57,9 @@ class Site:
     folder: Path
     # The arguments of `wheelhouse-node` that join the cluster.
     join: list[str]
+    # The cluster is dual-stack and requires encryption. A second witness is behind NAT.
+    has_mesh: bool = False
+    nats: Iterator[int] = field(default_factory=itertools.count)
     numbers: Iterator[int] = field(default_factory=lambda: itertools.count(256))
 
     def new_address(self) -> str:
@@ -66,7 +69,8 @@ class Site:
     def text(self, method: str, path: str, body: Json = None) -> str | None:
         """`None` for an object or a log that is not there."""
         data = None if body is None else json.dumps(body).encode()
-        request = urllib.request.Request(f"http://{_PROXY}/api/v1/{path}", data, {"Content-Type": "application/json"}, method=method)
+        media = "application/merge-patch+json" if method == "PATCH" else "application/json"
+        request = urllib.request.Request(f"http://{_PROXY}/api/v1/{path}", data, {"Content-Type": media}, method=method)
         try:
             with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=TIMEOUT_SECONDS) as response:
                 return str(response.read().decode())
@@ -99,7 +103,7 @@ def _started(command: list[str], variables: dict[str, str] | None = None) -> Ite
 
 
 @contextlib.contextmanager
-def running(programs: Path, folder: Path, flags: list[str]) -> Iterator[Site]:
+def running(programs: Path, folder: Path, flags: list[str], has_mesh: bool = False) -> Iterator[Site]:
     """Changes the network, so it runs only inside tools/isolate. Every machine joins with `flags`."""
     shell(f"""ip link add lan up address 02:00:00:00:00:01 type bridge
         ip address add {GATEWAY}/16 dev lan; ip address add {SECOND_RESOLVER}/16 dev lan; ip address add {LINK_LOCAL_RESOLVER}/64 dev lan nodad
@@ -113,8 +117,10 @@ def running(programs: Path, folder: Path, flags: list[str]) -> Iterator[Site]:
         service = Service(programs, folder, variables)
         service.wheelhouse("signup", "--name=life", "--email=life@example.org")
         service.create_cluster("life")
+        if has_mesh:
+            service.wheelhouse("cluster", "settings", "life", "podEncryption=required", "ipv6CIDRs=fd12:3456:789a::/49,fd12:3456:789a:8000::/112")
         proxy = stack.enter_context(_started(["kubectl", f"--kubeconfig={folder}/life.kubeconfig", "proxy"], variables))
         if proxy.stdout is None or _PROXY.encode() not in proxy.stdout.readline():
             raise Violation("kubectl proxy did not start")
         command = json.loads(service.wheelhouse("node-token", "create", "life", "--output=json"))["joinCommand"]
-        yield Site(folder, [*command.split()[1:], *flags])
+        yield Site(folder, [*command.split()[1:], *flags], has_mesh)

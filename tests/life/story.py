@@ -4,16 +4,17 @@ import random
 import re
 from dataclasses import dataclass
 
-from . import events, traits
-from .life import WITNESS, Life, Programs
+from . import events, mesh, traits
+from .life import FAR_WITNESS, WITNESS, Life, Programs
 from .machine import Machine
 from .site import Site, Violation, until
 from .traits import Step
 
 _EVENTS_IN_A_LIFE = 3
 _FULL_DISK_CHANCE = 0.1
-TRAITS = {trait.__name__: trait for _, group in traits.GROUPS for trait in group}
-EVENTS = {event.__name__: event for event in (*events.EVENTS, *events.ENDINGS)}
+_NAT_CHANCE = 0.6
+TRAITS = {trait.__name__: trait for _, group in traits.GROUPS for trait in (mesh.behind_nat, *group)}
+EVENTS = {event.__name__: event for event in (*events.EVENTS, *mesh.EVENTS, *events.ENDINGS)}
 
 
 @dataclass(frozen=True)
@@ -25,11 +26,16 @@ class Story:
         return ",".join(step.__name__ for step in (*self.traits, *self.events))
 
 
-def draw(seed: int) -> Story:
+def draw(seed: int, has_mesh: bool = False) -> Story:
     dice = random.Random(seed)
     drawn = [dice.choice(group) for chance, group in traits.GROUPS if dice.random() < chance]
     ending = [events.full_disk] if dice.random() < _FULL_DISK_CHANCE else []
-    return Story(drawn, [*dice.sample(events.EVENTS, _EVENTS_IN_A_LIFE), *ending])
+    happening = dice.sample(events.EVENTS, _EVENTS_IN_A_LIFE)
+    if has_mesh:
+        happening[dice.randrange(_EVENTS_IN_A_LIFE)] = dice.choice(mesh.EVENTS)
+        if dice.random() < _NAT_CHANCE and mesh.can_be_behind_nat(drawn):
+            drawn.insert(0, mesh.behind_nat)
+    return Story(drawn, [*happening, *ending])
 
 
 def parse(text: str) -> Story:
@@ -39,14 +45,26 @@ def parse(text: str) -> Story:
     return Story([TRAITS[name] for name in names if name in TRAITS], [EVENTS[name] for name in names if name in EVENTS])
 
 
-def start_witness(site: Site, programs: Programs) -> Machine:
-    """It joins first, so it has the first pod CIDR."""
-    life = Life(site, programs, Machine(site, WITNESS, programs.agent))
+def start_witnesses(site: Site, programs: Programs) -> list[Machine]:
+    """They join first, so they have the first pod CIDRs."""
+    witness = _start_witness(site, programs, WITNESS)
+    if not site.has_mesh:
+        return [witness]
+    relay = {"labels": {"node-restriction.kubernetes.io/wheelhouse-relay": "true"}, "annotations": {"network.wheelhouse.dev/endpoint": f"{witness.address}:51820"}}
+    site.text("PATCH", f"nodes/{WITNESS}", {"metadata": relay})
+    return [witness, _start_witness(site, programs, FAR_WITNESS)]
+
+
+def _start_witness(site: Site, programs: Programs, name: str) -> Machine:
+    life = Life(site, programs, Machine(site, name, programs.agent))
     life.machine.boot()
+    if name == FAR_WITNESS:
+        mesh.behind_nat(life)
     _join(life)
-    site.text("POST", "namespaces/default/services", {"metadata": {"name": WITNESS}, "spec": {"selector": {"app": WITNESS}, "ports": [{"port": 80}]}})
+    spec = {"selector": {"app": name}, "ports": [{"port": 80}], "ipFamilies": ["IPv6" if name == FAR_WITNESS else "IPv4"]}
+    site.text("POST", "namespaces/default/services", {"metadata": {"name": name}, "spec": spec})
     life.until_ready()
-    life.until_running(site.create_pod(WITNESS, WITNESS, "echo >/tmp/index.html; exec httpd -f -h /tmp"))
+    life.until_running(site.create_pod(name, name, "echo >/tmp/index.html; exec httpd -f -h /tmp"))
     return life.machine
 
 

@@ -23,6 +23,7 @@ mod traffic;
 pub mod trail;
 mod vm;
 pub mod volumes;
+pub mod sites;
 pub mod unattended;
 mod wait;
 pub mod webhook;

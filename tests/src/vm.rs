@@ -96,6 +96,8 @@ pub struct Vm {
     /// Its address on the link.
     pub address: String,
     pub namespace: Namespace,
+    /// Of a machine behind NAT.
+    router: Option<Namespace>,
     /// Where its cable ends.
     port: String,
     /// Interfaces that it has by itself.
@@ -108,13 +110,41 @@ impl Vm {
     pub fn new(lan: &Lan, name: &str) -> Self {
         let namespace = Namespace::new(name);
         let (address, port) = lan.attach(&namespace);
+        Self::at_port(lan, name, namespace, address, port)
+    }
+
+    /// A machine at a site of its own, with the addresses 172.16.`site`.2 and fd16:`site`::2. It cannot [`reboot`](Self::reboot).
+    pub fn behind_nat(lan: &Lan, name: &str, site: u8) -> Self {
+        let (namespace, router) = (Namespace::new(name), Namespace::new("nat"));
+        let (_, port) = lan.attach(&router);
+        router.masquerade("eth0");
+        namespace.join("eth0", &format!("172.16.{site}.2/24"), &router, "lan", &format!("172.16.{site}.1/24"));
+        namespace.ip(&format!("route add default via 172.16.{site}.1"));
+        let mut machine = Self::at_port(lan, name, namespace, format!("172.16.{site}.2"), port);
+        machine.router = Some(router);
+        machine.add_ipv6(site, 2);
+        machine
+    }
+
+    /// Gives it the address fd16:`network`::`host`, and an IPv6 default route that leads nowhere.
+    pub fn add_ipv6(&self, network: u8, host: u8) {
+        self.namespace.ip(&format!("addr add fd16:{network}::{host}/64 dev eth0 nodad"));
+        self.namespace.ip(&format!("-6 route add default via fd16:{network}::1"));
+    }
+
+    /// The namespace whose interface is on the link.
+    pub fn uplink(&self) -> &Namespace {
+        self.router.as_ref().unwrap_or(&self.namespace)
+    }
+
+    fn at_port(lan: &Lan, name: &str, namespace: Namespace, address: String, port: String) -> Self {
         // Short, since a socket's path may have 107 bytes.
         let folder = tempfile::Builder::new().prefix("whn").tempdir().expect("a temporary folder");
         // Nobody answers there: names of the outside fail at once instead of after a while.
         let host = lan.host();
         std::fs::write(folder.path().join("resolv.conf"), format!("nameserver {host}\n")).expect("a file is written");
         let links = links(&namespace);
-        Self { name: name.to_owned(), address, namespace, port, links, folder, agent: None }
+        Self { name: name.to_owned(), address, namespace, router: None, port, links, folder, agent: None }
     }
 
     pub fn at(&self, path: &str) -> PathBuf {
@@ -330,6 +360,7 @@ impl Vm {
     /// Ends everything, whatever state it is in: agent, containerd and shims, containers, mounts.
     fn kill_everything(&mut self) {
         self.kill_agent();
+        self.namespace.end_wireguard();
         let folder = self.folder.path().display().to_string();
         let of_pods = namespaces_of(&self.contained());
         let kill_all = || {

@@ -6,6 +6,8 @@ mod autoscaling;
 mod csi;
 #[path = "nodes/devices/main.rs"]
 mod devices;
+#[path = "nodes/mesh.rs"]
+mod mesh;
 #[path = "node.rs"]
 mod node;
 #[path = "node_groups.rs"]

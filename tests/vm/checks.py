@@ -3,7 +3,7 @@
 import json
 import re
 
-from . import firewalls, nfs, volumes
+from . import firewalls, mesh, nfs, volumes
 from .guest import HUGE_PAGES, until
 from .node import IDLE, IMAGE, Node, create, ended, event, execute, holds, output, running, wait
 
@@ -162,5 +162,5 @@ FOR_EVERY_RUNTIME = [
     volumes.copies_of_postgres_under_load_are_whole,
 ]
 FOR_CONTAINERD_2 = [user_namespace_maps_root_and_its_volumes, recursive_read_only_covers_submounts, image_volumes_and_strict_groups_work]
-FOR_ONE_DRIVER = [apparmor_confines_pods, *nfs.CHECKS, *firewalls.CHECKS]
+FOR_ONE_DRIVER = [apparmor_confines_pods, *nfs.CHECKS, *mesh.CHECKS, *firewalls.CHECKS]
 LAST = [reboot_stops_pods_gracefully, leaving_removes_all_cgroups_and_mounts]

@@ -12,7 +12,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use clap::Parser;
-use wheelhouse_tests::{Kubectl, Lan, Options, Service, Vm, can_run, holds, until};
+use wheelhouse_net::testing::Capture;
+use wheelhouse_tests::{Kubectl, Lan, Options, Service, Vm, can_run, holds, sites, until};
 
 /// A machine is ready a few seconds after it was asked to join; builders are busy.
 const JOIN_LIMIT: Duration = Duration::from_secs(120);
@@ -36,6 +37,15 @@ struct Args {
     /// Gives each machine its own host name, processes, mounts and /var/lib/kubelet.
     #[arg(long)]
     own_namespaces: bool,
+    /// Gives the cluster and its machines IPv6 too.
+    #[arg(long)]
+    dual_stack: bool,
+    /// Requires encryption, and puts each machine but the first behind a NAT of its own.
+    #[arg(long)]
+    mesh: bool,
+    /// With --mesh, fails if a packet on a machine's uplink has this text.
+    #[arg(long, value_name = "TEXT", requires = "mesh", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    marker: Option<String>,
     /// What to run, with KUBECONFIG set. Its exit code is this program's.
     #[arg(last = true, required = true, value_name = "COMMAND")]
     command: Vec<String>,
@@ -60,13 +70,24 @@ fn run(args: &Args) -> Result<u8> {
     let service = Service::start_with(Options { address: Some(lan.host()), hosts: args.hosts, ..Options::default() });
     let tenant = service.tenant("sandbox");
     let version = args.kubernetes_version.as_ref().map(|version| format!("--version={version}"));
-    let create: Vec<&str> = ["cluster", "create", "sandbox", "--wait=120s"].into_iter().chain(version.as_deref()).collect();
+    let network = args.dual_stack.then_some("--dual-stack").into_iter().chain(args.mesh.then_some("--set=podEncryption=required"));
+    let create: Vec<&str> = ["cluster", "create", "sandbox", "--wait=120s"].into_iter().chain(version.as_deref()).chain(network).collect();
     let created = tenant.run(&create);
     ensure!(created.code == 0, "cannot create the cluster: {}", created.err);
     let kubectl = tenant.kubectl("sandbox");
     let token = tenant.run(&["node-token", "create", "sandbox", "-o", "json"]).json();
     let join = token["joinCommand"].as_str().context("a node token comes with the command that joins a machine")?;
-    let mut machines: Vec<Vm> = (1..=args.machines).map(|number| Vm::new(&lan, &format!("vm-{number}"))).collect();
+    let mut machines: Vec<Vm> = if args.mesh {
+        sites::machines(&lan, u8::try_from(args.machines)?)
+    } else {
+        (1..=args.machines).map(|number| Vm::new(&lan, &format!("vm-{number}"))).collect()
+    };
+    if args.dual_stack && !args.mesh {
+        machines.iter().zip(2..).for_each(|(machine, host)| machine.add_ipv6(1, host));
+    }
+    let marker: Option<&'static str> = args.marker.clone().map(|marker| &*marker.leak());
+    // All traffic between sites passes one of the NATs.
+    let captures: Vec<Capture> = machines.iter().skip(1).filter_map(|machine| Some(Capture::start(machine.uplink(), marker?))).collect();
     for machine in &mut machines {
         if args.own_namespaces { machine.join_in_own_namespaces(join) } else { machine.join(join, &[]) }
     }
@@ -75,6 +96,9 @@ fn run(args: &Args) -> Result<u8> {
         let ready = nodes["items"].as_array().into_iter().flatten().filter(|node| holds(node, "Ready")).count();
         (ready == machines.len()).then_some(())
     });
+    if args.mesh && !machines.is_empty() {
+        sites::describe(&kubectl, &machines);
+    }
     for machine in &machines {
         for archive in &archives {
             machine.import(archive);
@@ -89,6 +113,11 @@ fn run(args: &Args) -> Result<u8> {
         .env("KUBECONFIG", kubectl.path())
         .status()
         .context("unshare does not start")?;
+    if let Some(marker) = marker {
+        let (plain, others): (u32, u32) = (captures.iter().map(Capture::matches).sum(), captures.iter().map(Capture::others).sum());
+        eprintln!("{plain} of {} packets on the uplinks had {marker:?}", plain + others);
+        ensure!(plain == 0, "traffic was not encrypted");
+    }
     Ok(status.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(1))
 }
 

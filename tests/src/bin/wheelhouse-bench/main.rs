@@ -17,6 +17,7 @@
 //!   console    a service of its own: the console's pages in Chromium
 //!   nodes      a service of its own: machines that join, pods that start on one of them, what the agent holds, commands in a pod, names
 //!   agents     a service of its own: two nodes' agents are upgraded under DNS queries and Service requests
+//!   mesh       a service of its own: throughput and latency between pods, beside plain routes and WireGuard by hand
 //!   rules      no service: from a changed EndpointSlice to a rule in the kernel, among ten thousand services
 //!   hollow     a service of its own: what a thousand nodes cost the control plane that only say that they live
 //!   store      one store behind etcd's API, beside a real etcd
@@ -48,6 +49,7 @@ mod idle;
 mod inside;
 mod life;
 mod load;
+mod mesh;
 mod neighbours;
 mod nodes;
 mod peers;
@@ -68,7 +70,7 @@ use tokio::runtime::Runtime;
 
 type Part = fn(&Runtime) -> Result<()>;
 
-const PARTS: [(&str, Part); 19] = [
+const PARTS: [(&str, Part); 20] = [
     ("clusters", clusters::run),
     ("api", api::run),
     ("grid", grid::run),
@@ -84,6 +86,7 @@ const PARTS: [(&str, Part); 19] = [
     ("console", console::run),
     ("nodes", nodes::run),
     ("agents", agents::run),
+    ("mesh", mesh::run),
     ("rules", rules::run),
     ("hollow", hollow::run),
     ("store", store::run),
