@@ -18,8 +18,8 @@ FIELDS = {
     "wheelhouse": {
         # The client of the backup bucket does not start without the system's CAs.
         "Depends": "passwd, ca-certificates",
-        "Recommends": f"{NODE_DEPENDENCIES}, restic (>= 0.14), wireguard-tools",
-        "Suggests": "jq, libvirt-clients, qemu-utils, genisoimage, nfs-common",
+        "Recommends": f"{NODE_DEPENDENCIES}, restic (>= 0.14)",
+        "Suggests": "jq, libvirt-clients, qemu-utils, genisoimage, nfs-common, wireguard-tools",
         "Provides": "wheelhouse-node",
         "Conflicts": "wheelhouse-node",
         "Replaces": "wheelhouse-node",
@@ -28,7 +28,9 @@ FIELDS = {
     "wheelhouse-node": {
         "Depends": NODE_DEPENDENCIES,
         # For `nfs` volumes. It starts rpcbind, which not every node should have to run.
-        "Recommends": "nfs-common, restic (>= 0.14), wireguard-tools",
+        "Recommends": "nfs-common, restic (>= 0.14)",
+        # It recommends a kernel, which apt would install with it.
+        "Suggests": "wireguard-tools",
         "Replaces": "wheelhouse",
         "Description": "node agent for Wheelhouse clusters\n One program provides the kubelet, kube-proxy, CNI plugin and cluster DNS.",
     },
