@@ -198,6 +198,11 @@ impl ApiServer {
         }
     }
 
+    /// Answers clients on the network with 503 until the store has its first objects.
+    pub fn refuse_clients_while_empty(&self) {
+        self.storage.first_objects.start_waiting();
+    }
+
     async fn answer_unless_frozen(self: &Arc<Self>, incoming: &Incoming<'_>, body: &mut Option<ProxyBody>) -> Answer<Reply> {
         let info = incoming.info;
         incoming.minor?;
@@ -208,6 +213,12 @@ impl ApiServer {
         let refusal = match check() {
             Err(refusal) => refusal,
             Ok(()) => {
+                // This process creates the first objects, and a health check reports by itself what is missing.
+                let first_objects = &self.storage.first_objects;
+                if first_objects.are_awaited() && !(is_exempt || incoming.origin.is_in_process() || health::Endpoint::of(&info.path).is_some()) {
+                    Box::pin(first_objects.require(&**self.storage.store())).await?;
+                    check()?;
+                }
                 let answer = self.answer(incoming, body).await;
                 // Refusals, discovery and reviews rest on views of the newest state, which may have frozen meanwhile.
                 let rests_on_views = match &answer {

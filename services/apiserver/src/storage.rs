@@ -10,6 +10,7 @@
 //! Pages of a limited list read one revision. The snapshot of a list that was cut is remembered for a while, so that its later pages cost
 //! nothing; another replica, or this one after it forgot, reads history instead. [`pins`] bounds what such snapshots keep in memory.
 
+mod first_objects;
 mod freezes;
 mod pins;
 pub mod transaction;
@@ -57,6 +58,7 @@ pub struct Storage {
     pub verified: Arc<Verified>,
     pub(crate) list_cache: Arc<ListCache>,
     pub(crate) freezes: Arc<Freezes>,
+    pub(crate) first_objects: first_objects::FirstObjects,
 }
 
 /// The records of a range at one revision.
@@ -86,6 +88,7 @@ impl Storage {
             verified: Arc::default(),
             list_cache: Arc::default(),
             freezes: Arc::default(),
+            first_objects: Default::default(),
         }
     }
 

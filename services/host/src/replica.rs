@@ -278,6 +278,7 @@ impl Replica {
         let served = Served { replica: id.replica, server, tls, etcd, tasks: tasks.clone(), addresses, handshakes, connection_cpu, ready: false };
         metrics::attach(host, &replica);
         if serves {
+            replica.server.refuse_clients_while_empty();
             host.serving.insert(id.cluster.clone(), served);
             tasks.spawn_until_stopped("standby", standby::keep_ready(Arc::clone(host), Arc::clone(&replica)));
             tasks.spawn("usage", usage::run(Arc::clone(&replica), tasks.stop_signal()));

@@ -1,9 +1,11 @@
 //! No client sees or writes a cluster while its records are replaced, and afterwards the server serves only the new ones.
 
 use futures::FutureExt;
+use wheelhouse_apiserver::Limits;
 use wheelhouse_apiserver::frozen::KEY;
 use wheelhouse_client::Identity;
 use wheelhouse_mvcc::{Outcome, Snapshot};
+use wheelhouse_store::MemoryStore;
 
 use super::common::Options;
 use super::common::pod::Pod;
@@ -58,6 +60,19 @@ async fn frozen_cluster_answers_only_liveness_and_imports() {
     write(&*api.store, Txn::default().delete("/registry/rbac.authorization.k8s.io/clusterrolebindings/system:public-info-viewer"));
     assert_eq!(api.anonymous("/livez").await.status(), 200);
     assert_ne!(api.get("/wheelhouse/import/unknown").await.code, 503);
+}
+
+#[tokio::test]
+async fn store_that_is_still_empty_tells_clients_to_retry() {
+    let loaded = Harness::start().await;
+    let api = Harness::replica(Arc::new(MemoryStore::default()), Limits::default(), Registry::new(Profile::Tenant), Arc::new(SystemClock));
+    api.server.refuse_clients_while_empty();
+    for path in ["/api/v1/pods", "/api/v1/pods?resourceVersion=0", "/api/v1/nodes/a", "/version"] {
+        let refused = api.anonymous(path).await;
+        assert_eq!((refused.status().as_u16(), refused.headers()["retry-after"].as_bytes()), (503, &b"1"[..]), "{path}");
+    }
+    load(&*api.store, &loaded.store.snapshot(), true);
+    assert_eq!(api.anonymous("/version").await.status(), 200);
 }
 
 #[tokio::test]

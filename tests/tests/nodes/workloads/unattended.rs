@@ -1,7 +1,8 @@
 //! Maintenance windows, an expiry and a new CA, with real nodes.
 
+use std::collections::BTreeSet;
 use std::fs;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use wheelhouse_base::{Clock, SystemClock};
@@ -111,14 +112,33 @@ fn new_ca_locks_old_hosts_out_and_keeps_writes_kubeconfigs_and_pods() {
     let mut stolen = Machine::enrolled(&cluster.service, "host-d");
     let data = cluster.service.data();
     fs::copy(data.join("host-a/credentials/operator.kubeconfig"), data.join("stolen.kubeconfig")).unwrap();
+    // The leader needs a while to read these from the archive.
+    for number in 0..30 {
+        cluster.create(
+            &json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": format!("large-{number}")}, "data": {"a": "x".repeat(900_000)}}),
+        );
+    }
     cluster.run("create configmap last --from-literal=a=b");
     let (containers, owner) = (node.running(), || fs::read_to_string(data.join("archive/wheelhouse/1/service")).unwrap());
     let old_owner = owner();
     until_archived(&cluster.service);
     burn(&mut cluster.service);
 
-    cluster.service.up_with(&["--recover", "--new-ca"]);
-    until("the old kubeconfig reads the last write", TIMEOUT, || (cluster.kubectl.run(&["get", "configmap", "last"]).code == 0).then_some(()));
+    // A node that got an answer before the objects are loaded would stop its pods.
+    let client = cluster.kubectl.https();
+    let started = Instant::now();
+    let statuses = std::thread::scope(|scope| {
+        let polling = scope.spawn(|| {
+            let mut statuses = BTreeSet::new();
+            while !statuses.contains(&200) && started.elapsed() < 2 * TIMEOUT {
+                statuses.insert(client.get("/api/v1/namespaces/default/configmaps/last").status);
+            }
+            statuses
+        });
+        cluster.service.up_with(&["--recover", "--new-ca"]);
+        polling.join().unwrap()
+    });
+    assert!(statuses.contains(&200) && statuses.iter().all(|status| [0, 200, 503].contains(status)), "{statuses:?}");
     until("the node takes requests", 2 * TIMEOUT, || (cluster.kubectl.run(&["exec", "web", "--", "true"]).code == 0).then_some(()));
     assert_eq!(node.running(), containers);
     tenant.run(&["cluster", "undelete", "deleted", "--wait"]).ok();
