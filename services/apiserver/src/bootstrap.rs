@@ -24,7 +24,6 @@ use wheelhouse_client::{Client, Identity};
 use wheelhouse_kinds::core::service::ranges::DEFAULT_RANGE;
 pub use wheelhouse_maintenance::version::BootstrapError;
 use wheelhouse_meta::GroupResource;
-use wheelhouse_meta::time::rfc3339;
 use wheelhouse_mvcc::{Snapshot, Txn};
 use wheelhouse_runtime::boxed::BoxFuture;
 use wheelhouse_schema::Minor;
@@ -32,7 +31,7 @@ use wheelhouse_schema::Minor;
 pub use self::encryption::{Published, published_encryption};
 pub use self::essentials::EssentialsController;
 pub use self::flow_defaults::FlowDefaultsController;
-pub use self::ipv6::add_ipv6_services;
+pub use self::ipv6::{add_ipv6_services, dual_stack_range};
 pub use self::pod_ranges::publish_pod_ranges;
 use crate::config::Config;
 use crate::connection::InProcess;
@@ -231,10 +230,7 @@ impl<'a> Bootstrap<'a> {
             if there["status"]["conditions"].as_array().is_some_and(|conditions| !conditions.is_empty()) {
                 return None;
             }
-            there["status"] = json!({"conditions": [{
-                "type": "Ready", "status": "True", "reason": "", "message": "Kubernetes default Service CIDR is ready",
-                "lastTransitionTime": rfc3339(self.server.clock.now()),
-            }]});
+            there["status"] = ipv6::ready_status(self.server.clock.now());
             Some(there)
         };
         self.ensure_corrected("networking.k8s.io", "servicecidrs", "", "status", &object, mark_ready).await

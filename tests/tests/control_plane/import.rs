@@ -43,6 +43,7 @@ fn clusters_are_imported_with_their_objects_and_credentials() {
     clusters_with_the_same_ca_stay_apart(&old, &first, &second);
     a_wheelhouse_snapshot_is_imported_without_keys(&old, &first);
     a_wheelhouse_snapshot_keeps_its_minor(&old, &second);
+    a_dual_stack_source_keeps_its_ranges_and_addresses(&old, &second);
 }
 
 fn bad_files_create_nothing(old: &OldCluster, tenant: &Tenant) {
@@ -200,6 +201,35 @@ fn a_wheelhouse_snapshot_keeps_its_minor(old: &OldCluster, tenant: &Tenant) {
     assert!(!tenant.run(&["cluster", "list", "-o", "name"]).ok().contains("older"));
 }
 
+fn a_dual_stack_source_keeps_its_ranges_and_addresses(old: &OldCluster, tenant: &Tenant) {
+    let service = |addresses: &[&str]| {
+        let (policy, families) = (["SingleStack", "RequireDualStack"][addresses.len() - 1], &["IPv4", "IPv6"][..addresses.len()]);
+        json!({"spec": {"clusterIP": addresses[0], "clusterIPs": addresses, "ipFamilyPolicy": policy, "ipFamilies": families, "ports": [{"port": 443}]}})
+    };
+    let (addresses, pod_cidrs) = (["10.96.0.7", "fd00:96::7"], ["10.42.0.0/24", "fd00:42:0:1::/64"]);
+    let mut records = vec![
+        record("servicecidrs/kubernetes", "networking.k8s.io/v1", "ServiceCIDR", json!({"spec": {"cidrs": ["10.96.0.0/16", "fd00:96::/112"]}})),
+        record("minions/n1", "v1", "Node", json!({"spec": {"podCIDR": pod_cidrs[0], "podCIDRs": pod_cidrs}})),
+        record("services/specs/default/kubernetes", "v1", "Service", service(&["10.96.0.1"])),
+        record("services/specs/default/web", "v1", "Service", service(&addresses)),
+    ];
+    records.extend(["namespaces/default", "namespaces/kube-system"].map(|path| record(path, "v1", "Namespace", json!({}))));
+    let etcd = old.etcd("dual", records);
+    old.etcdctl(&etcd, "snapshot save dual.db", b"").ok();
+    let [planned, imported] = [" --dry-run", ""].map(|flag| old.import(tenant, &format!("dual --etcd-snapshot @dual.db -o json{flag}")).json());
+    assert_eq!(planned["import"]["imported"], imported["import"]["imported"]);
+
+    let kubectl = tenant.kubectl("dual");
+    assert_eq!(kubectl.object(&["service/web"])["spec"]["clusterIPs"], json!(addresses));
+    assert_eq!(kubectl.object(&["servicecidr/kubernetes"])["spec"]["cidrs"], json!(["10.96.0.0/16", "fd00:96::/112"]));
+    let taken = kubectl.run(&["create", "service", "clusterip", "a", "--tcp=80", "--clusterip=fd00:96::7"]);
+    assert!(taken.err.contains("IP is already allocated"), "{taken:?}");
+    kubectl.run(&["create", "service", "clusterip", "a", "--tcp=80", "--clusterip=fd00:96::8"]).ok();
+    kubectl.feed(&["create", "-f", "-"], r#"{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "n2"}}"#).ok();
+    let next = until("the new Node has pod CIDRs", SOON, || Some(kubectl.object(&["node/n2"])["spec"]["podCIDRs"].take()).filter(Value::is_array));
+    assert_eq!(next, json!(["10.42.2.0/24", "fd00:42:0:2::/64"]), "the imported Node has the first /24 and the second /64");
+}
+
 /// A record as kube-apiserver writes it: protobuf for its own kinds, otherwise JSON. The object's uid is its path.
 fn record(path: &str, api_version: &str, kind: &str, mut object: Value) -> (String, Vec<u8>) {
     let mut segments = path.rsplit('/');
@@ -282,18 +312,24 @@ impl OldCluster {
         old.create_keys();
         let providers = json!([{"aescbc": {"keys": [{"name": "key1", "secret": STANDARD.encode(SECRET)}]}}]);
         old.write("encryption.json", json!({"kind": "EncryptionConfiguration", "resources": [{"providers": providers}]}).to_string());
-        let etcd = old.serve(|address| {
-            let mut etcd = Command::new(old.programs.join("etcd"));
-            etcd.args(["--listen-peer-urls=http://127.0.0.1:0", "--log-level=error", "--unsafe-no-fsync"]);
-            etcd.args(["listen", "advertise"].map(|flag| format!("--{flag}-client-urls=http://{address}")));
-            etcd
-        });
-        for (key, value) in records(&old.read("kubeadm/ca.crt")) {
-            old.etcdctl(&etcd, &format!("put {key}"), &value).ok();
-        }
+        let etcd = old.etcd("old", records(&old.read("kubeadm/ca.crt")));
         old.etcdctl(&etcd, "del /registry/namespaces/deleted", b"").ok();
         old.etcdctl(&etcd, "snapshot save old.db", b"").ok();
         old
+    }
+
+    /// Starts an etcd that has these records.
+    fn etcd(&self, name: &str, records: Vec<(String, Vec<u8>)>) -> Server {
+        let etcd = self.serve(|address| {
+            let mut etcd = Command::new(self.programs.join("etcd"));
+            etcd.args(["--listen-peer-urls=http://127.0.0.1:0", "--log-level=error", "--unsafe-no-fsync", &format!("--data-dir={name}.etcd")]);
+            etcd.args(["listen", "advertise"].map(|flag| format!("--{flag}-client-urls=http://{address}")));
+            etcd
+        });
+        for (key, value) in records {
+            self.etcdctl(&etcd, &format!("put {key}"), &value).ok();
+        }
+        etcd
     }
 
     fn create_keys(&self) {

@@ -2,10 +2,14 @@
 
 use std::sync::Arc;
 
-use serde_json::Value;
+use serde_json::{Value, json};
+use wheelhouse_base::Timestamp;
 use wheelhouse_base::cidr::IpNet;
 use wheelhouse_client::{Api, ClientError};
 use wheelhouse_kinds::core::service::ranges::DEFAULT_RANGE;
+use wheelhouse_kinds::framework::service_network::ServiceNetwork;
+use wheelhouse_meta::object::fill_system_fields;
+use wheelhouse_meta::time::rfc3339;
 
 use super::{Bootstrap, BootstrapError, NODE_NETWORK};
 use crate::server::ApiServer;
@@ -26,6 +30,23 @@ pub async fn add_ipv6_services(server: &Arc<ApiServer>, range: IpNet) -> Result<
     };
     let ranges = client.api("networking.k8s.io", "v1", "servicecidrs", "");
     edit(&ranges, DEFAULT_RANGE, for_allocator).await.map_err(|source| BootstrapError { what: format!("servicecidrs {DEFAULT_RANGE}"), source })
+}
+
+/// The ServiceCIDR `kubernetes` as the bootstrap would leave it, for an import.
+pub fn dual_stack_range(ipv4: &ServiceNetwork, ipv6: IpNet, now: Timestamp) -> Value {
+    let mut object = json!({
+        "apiVersion": "networking.k8s.io/v1", "kind": "ServiceCIDR", "metadata": {"name": DEFAULT_RANGE},
+        "spec": {"cidrs": [format!("{}/{}", ipv4.base, ipv4.prefix), ipv6.to_string()]}, "status": ready_status(now),
+    });
+    fill_system_fields(&mut object, &uuid::Uuid::new_v4().to_string(), now);
+    object
+}
+
+/// The status of the ServiceCIDR `kubernetes`.
+pub(super) fn ready_status(now: Timestamp) -> Value {
+    json!({"conditions": [{
+        "type": "Ready", "status": "True", "reason": "", "message": "Kubernetes default Service CIDR is ready", "lastTransitionTime": rfc3339(now),
+    }]})
 }
 
 /// Writes the object if it exists and `change` returns `Some`.

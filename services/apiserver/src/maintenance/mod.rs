@@ -9,8 +9,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use http::Method;
+use wheelhouse_kinds::core::service::ranges::DEFAULT_RANGE;
 use wheelhouse_maintenance::{self as maintenance, backup, import};
 use wheelhouse_objects::resource::Catalogue;
+use wheelhouse_objects::stored;
 
 use crate::body::Body;
 use crate::request::query::Query;
@@ -29,7 +31,12 @@ pub async fn backup(writer: Writer<'_>, catalogue: &Catalogue, method: &Method, 
 pub async fn import(server: &ApiServer, catalogue: &Catalogue, method: &Method, path: &str, body: &Bytes) -> Answer<Reply> {
     let services = &server.config.services;
     let target = import::Target { catalogue, services, definition_limit: server.definition_limit(), now: server.clock.now() };
-    import::serve(server.cluster(), target, method, path, body).await.map(Reply::from)
+    // The allocator needs it for imported Services, and the bootstrap runs only afterwards.
+    let range = server.ipv6_ranges().zip(catalogue.stored("networking.k8s.io", "servicecidrs")).map(|(ranges, resource)| {
+        let object = crate::bootstrap::dual_stack_range(services, ranges.services, target.now);
+        (resource.key("", DEFAULT_RANGE), stored::encode(&object))
+    });
+    import::serve_after(server.cluster(), target, range, method, path, body).await.map(Reply::from)
 }
 
 impl From<maintenance::Reply> for Reply {

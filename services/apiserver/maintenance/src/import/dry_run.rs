@@ -6,6 +6,7 @@ use wheelhouse_kinds::registry::{Profile, Registry};
 use wheelhouse_mvcc::{Command, State, Txn};
 use wheelhouse_objects::definition_limit::DefinitionLimit;
 use wheelhouse_objects::resource::Catalogue;
+use wheelhouse_objects::stored;
 use wheelhouse_schema::Minor;
 
 use super::Report;
@@ -35,7 +36,7 @@ impl DryRun {
     pub fn assume(&mut self, group: &str, plural: &str, object: &serde_json::Value) {
         let Some(resource) = self.catalogue.stored(group, plural) else { return };
         let key = resource.key("", object["metadata"]["name"].as_str().unwrap_or_default());
-        self.state.apply(&Command::Txn { txn: Txn::default().put(key, object.to_string()), fence: None }, 1);
+        self.state.apply(&Command::Txn { txn: Txn::default().put(key, stored::encode(object)), fence: None }, 1);
     }
 
     /// Takes one batch of keys and decrypted values, in the order of a real import.

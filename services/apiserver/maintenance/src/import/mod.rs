@@ -122,13 +122,25 @@ pub fn authorize(user: &User) -> Answer<()> {
 
 /// Answers an [authorized](authorize) request. Fails with 410 unless an import is open, and with 409 if a newer attempt has started.
 pub fn serve<'a>(cluster: Cluster<'a>, target: Target<'a>, method: &'a Method, path: &'a str, body: &'a Bytes) -> BoxFuture<'a, Answer<Reply>> {
+    serve_after(cluster, target, None, method, path, body)
+}
+
+/// Like [`serve`]. Each attempt begins with the key and value in `first`, an object that the imported ones depend on.
+pub fn serve_after<'a>(
+    cluster: Cluster<'a>,
+    target: Target<'a>,
+    first: Option<(Bytes, Bytes)>,
+    method: &'a Method,
+    path: &'a str,
+    body: &'a Bytes,
+) -> BoxFuture<'a, Answer<Reply>> {
     Box::pin(async move {
         if method != Method::POST {
             return Err(Status::method_not_allowed().into());
         }
         let import = Import::current(cluster).await?;
         Reply::json(&match path.strip_prefix(PATH) {
-            Some("start") => json!({"attempt": import.start(parse(body)?).await?}),
+            Some("start") => json!({"attempt": import.start(parse(body)?, first).await?}),
             Some("objects") => json!(import.write(target, cluster.cpu.compute("import", || parse(body)).await?).await?),
             Some("finish") => import.finish(parse(body)?).await.map(|()| json!({}))?,
             _ => return Err(Status::path_not_found().into()),
@@ -157,7 +169,7 @@ impl<'a> Import<'a> {
         Ok(Self { cluster, state, attempt: marker.attempt, marker_revision })
     }
 
-    async fn start(&self, Start { revision }: Start) -> Answer<String> {
+    async fn start(&self, Start { revision }: Start, first: Option<(Bytes, Bytes)>) -> Answer<String> {
         if revision > MAX_REVISION {
             return Err(Status::bad_request(format!("the revision must not exceed {MAX_REVISION}")).into());
         }
@@ -167,6 +179,11 @@ impl<'a> Import<'a> {
         self.commit(txn).await?;
         let rebase = self.cluster.store.commit(Command::Rebase { revision: revision + REVISION_GAP }).await;
         rebase.map_err(|error| Status::service_unavailable(error.to_string()))?;
+        if let Some((key, value)) = first {
+            let started = Import::current(self.cluster).await?;
+            started.require(&attempt)?;
+            started.commit(Txn::default().put(key, value)).await?;
+        }
         Ok(attempt)
     }
 

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 use wheelhouse_apiserver::ServiceNetwork;
+use wheelhouse_apiserver::bootstrap::dual_stack_range;
 use wheelhouse_apiserver::import::DryRun;
 use wheelhouse_base::{Clock, SystemClock, cidr};
 use wheelhouse_kinds::fleet::API_VERSION;
@@ -23,13 +24,10 @@ pub fn run(name: &str, replicas: u8, minor: Minor, settings: &Settings, source: 
     let (base, prefix) = cidr::split(range).ok_or_else(|| CliError::Failed(format!("{range} is not an IPv4 range")))?;
     let services = ServiceNetwork { base, prefix, ..ServiceNetwork::default() };
 
-    let mut cluster = DryRun::of(minor, services, SystemClock.now());
+    let now = SystemClock.now();
+    let mut cluster = DryRun::of(minor, services.clone(), now);
     if let Some(ipv6) = settings.ipv6.0 {
-        let object = json!({
-            "apiVersion": "networking.k8s.io/v1", "kind": "ServiceCIDR", "metadata": {"name": "kubernetes"},
-            "spec": {"cidrs": [range, ipv6.services.to_string()]}, "status": {"conditions": [{"type": "Ready", "status": "True"}]},
-        });
-        cluster.assume("networking.k8s.io", "servicecidrs", &object);
+        cluster.assume("networking.k8s.io", "servicecidrs", &dual_stack_range(&services, ipv6.services, now));
     }
     let (mut report, batches) = upload::plan(source);
     for batch in batches {
