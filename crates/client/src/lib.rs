@@ -25,6 +25,7 @@ pub mod resources;
 pub mod text_file;
 mod traced;
 mod watch;
+mod watch_one;
 pub mod yaml;
 
 pub use body::{ResponseBody, empty_body, full_body};
@@ -35,6 +36,7 @@ pub use https::{HttpsTransport, Target, TlsOptions};
 pub use patient::may_repeat;
 pub use traced::continue_trace;
 pub use watch::{WatchEvent, Watcher};
+pub use watch_one::ObjectWatcher;
 
 use async_trait::async_trait;
 use bytes::Bytes;

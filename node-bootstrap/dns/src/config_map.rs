@@ -10,7 +10,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::Value;
 use wheelhouse_base::{Backoff, SystemClock};
 use wheelhouse_client::events::EventRecorder;
-use wheelhouse_client::{Client, ClientError, ListOptions, WatchEvent};
+use wheelhouse_client::{Client, ClientError};
 use wheelhouse_kinds::plan::{EventNote, EventType};
 use wheelhouse_kinds::typed;
 
@@ -60,19 +60,11 @@ impl<'a> Follower<'a> {
     /// Returns when the watch ends.
     async fn list_and_watch(&mut self) -> Result<(), ClientError> {
         let client = self.client.clone();
-        let api = client.api("", "v1", "configmaps", NAMESPACE);
-        let mut options = ListOptions { field_selector: format!("metadata.name={NAME}"), ..ListOptions::default() };
-        let list: Value = api.list(&options).await?;
-        self.apply(list["items"].get(0)).await;
+        let mut watcher = client.api("", "v1", "configmaps", NAMESPACE).watch_one(NAME).await?;
+        self.apply(watcher.first.as_ref()).await;
         self.server.zone.write().is_configured = true;
-        options.resource_version = list["metadata"]["resourceVersion"].as_str().unwrap_or_default().to_owned();
-        let mut watcher = api.watch(&options).await?;
-        while let Some(Ok(event)) = watcher.next().await {
-            match event {
-                WatchEvent::Added(object) | WatchEvent::Modified(object) => self.apply(Some(&object)).await,
-                WatchEvent::Deleted(_) => self.apply(None).await,
-                WatchEvent::Bookmark(_) => {}
-            }
+        while let Some(object) = watcher.next().await {
+            self.apply(object.as_ref()).await;
         }
         Ok(())
     }
