@@ -52,7 +52,7 @@ install_wireguard() {
   else
     set -- dnf -qy install
   fi
-  DEBIAN_FRONTEND=noninteractive http_proxy="${http_proxy:-$https_proxy}" "$@" wireguard-tools >/dev/null 2>&1 ||
+  DEBIAN_FRONTEND=noninteractive http_proxy="${http_proxy:-$https_proxy}" "$@" wireguard-tools >/dev/null ||
     echo "Without wireguard-tools, this node cannot encrypt pod traffic"
 }
 

@@ -48,6 +48,7 @@ pub mod processes;
 pub mod program;
 pub mod program_log;
 pub mod proxy_metrics;
+mod published_network;
 mod registration;
 mod rejoin;
 pub mod resolver;

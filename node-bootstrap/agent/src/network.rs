@@ -265,6 +265,8 @@ impl Parts<'_> {
             return ranges;
         }
         let (layout, file, tasks) = (self.layout.clone(), self.file.clone(), self.tasks.clone());
+        let of_doubts = settings.clone();
+        let doubted = move |doubt: Option<String>| _ = of_doubts.send_if_modified(|settings| std::mem::replace(&mut settings.doubt, doubt.clone()) != doubt);
         let changed = move |network: &ClusterNetwork| {
             settings.send_modify(|settings| (settings.encryption, settings.service_cidrs) = (network.encryption(), pod_ranges::parse(&network.services)));
             let ranges = pod_ranges::parse(&network.pods);
@@ -273,7 +275,7 @@ impl Parts<'_> {
                 tasks.spawn("kube-proxy's configuration", stock::reconfigure_proxy(layout.clone(), file.clone(), network.clone()));
             }
         };
-        let following = pod_ranges::follow(self.client.clone(), self.layout.clone(), self.network.clone(), changed);
+        let following = pod_ranges::follow_with_doubts(self.client.clone(), self.layout.clone(), self.network.clone(), changed, doubted);
         self.tasks.spawn_until_stopped("pod ranges", following);
         ranges
     }

@@ -7,34 +7,40 @@
 
 use std::time::Duration;
 
-use k8s_openapi::api::core::v1::{ConfigMap, Node};
-use serde_json::Value;
+use k8s_openapi::api::core::v1::Node;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use wheelhouse_base::Backoff;
 use wheelhouse_client::informer::{Objects, Resource, keep};
-use wheelhouse_client::{Client, ClientError, ListOptions, WatchEvent};
+use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_cni::daemon::NodeNetwork;
 use wheelhouse_net::Cidr;
 
 use crate::layout::Layout;
-use crate::network::{ClusterNetwork, NAME, NAMESPACE};
+use crate::network::ClusterNetwork;
+use crate::published_network::{self, Published};
 
 const NODES: Resource = Resource { group: "", version: "v1", plural: "nodes" };
 
 /// Between reads of the list while a Node is outside all ranges. An imported Node may stay there.
 const REREAD: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_secs(300) };
 
-/// Between watches of the ConfigMap.
-const REWATCH: Backoff = Backoff { first: Duration::from_millis(500), max: Duration::from_secs(15) };
-/// After a refusal, which is an audit event and ends only with an upgrade of the service.
-const AFTER_REFUSAL: Duration = Duration::from_secs(120);
-
 /// Calls `changed` each time that more ranges are in use, or that the Service ranges or the encryption have changed. Runs until it is dropped.
-pub async fn follow(client: Client, layout: Layout, mut network: ClusterNetwork, mut changed: impl FnMut(&ClusterNetwork)) {
+pub async fn follow(client: Client, layout: Layout, network: ClusterNetwork, changed: impl FnMut(&ClusterNetwork)) {
+    follow_with_doubts(client, layout, network, changed, drop).await;
+}
+
+/// Like [`follow`], and calls `doubted` with each new [`Published::doubt`].
+pub(crate) async fn follow_with_doubts(
+    client: Client,
+    layout: Layout,
+    mut network: ClusterNetwork,
+    mut changed: impl FnMut(&ClusterNetwork),
+    mut doubted: impl FnMut(Option<String>),
+) {
     let (sender, mut nodes) = watch::channel(Vec::new());
     let report = move |all: &Objects<Node>| drop(sender.send_replace(all.values().flat_map(|node| NodeNetwork::of(node).pod_cidrs).collect()));
-    let (publish, mut published) = watch::channel(network.clone());
+    let (publish, mut published) = watch::channel(Published { network: network.clone(), doubt: None });
     let following = async {
         let (mut outside, mut rereads, mut next_read) = (0, 0, Instant::now());
         loop {
@@ -52,7 +58,8 @@ pub async fn follow(client: Client, layout: Layout, mut network: ClusterNetwork,
             tokio::select! {
                 Ok(()) = nodes.changed() => {}
                 Ok(()) = published.changed() => {
-                    let listed = published.borrow_and_update().clone();
+                    let Published { network: listed, doubt } = published.borrow_and_update().clone();
+                    doubted(doubt);
                     let spare_pods = listed.spare_pods.into_iter().filter(|range| !network.pods.contains(range)).collect();
                     let next = ClusterNetwork { spare_pods, services: listed.services, pod_encryption: listed.pod_encryption, ..network.clone() };
                     if next != network {
@@ -74,44 +81,7 @@ pub async fn follow(client: Client, layout: Layout, mut network: ClusterNetwork,
             }
         }
     };
-    tokio::join!(keep(client.clone(), NODES, ListOptions::default(), REREAD.first, report), keep_published(&client, &publish), following);
-}
-
-/// Sends each valid version of the ConfigMap. A deleted or damaged one changes nothing.
-async fn keep_published(client: &Client, publish: &watch::Sender<ClusterNetwork>) {
-    let mut failures = 0;
-    loop {
-        let delay = match list_and_watch(client, publish).await {
-            Ok(()) => REWATCH.delay(std::mem::take(&mut failures)),
-            Err(error) if error.code() == 403 && failures > 3 => AFTER_REFUSAL,
-            Err(error) => {
-                tracing::debug!(%error, "failed to watch the cluster's network configuration; retrying");
-                failures += 1;
-                REWATCH.delay(failures)
-            }
-        };
-        // All nodes lose their watch at the same moment.
-        tokio::time::sleep(delay.mul_f64(rand::random_range(0.5..1.0))).await;
-    }
-}
-
-async fn list_and_watch(client: &Client, publish: &watch::Sender<ClusterNetwork>) -> Result<(), ClientError> {
-    let send = |object: &Value| {
-        let map: Option<ConfigMap> = wheelhouse_kinds::typed::from_value(object).ok();
-        map.and_then(|map| ClusterNetwork::parse(&map).ok()).map(|network| publish.send_replace(network));
-    };
-    let api = client.api("", "v1", "configmaps", NAMESPACE);
-    let mut options = ListOptions { field_selector: format!("metadata.name={NAME}"), ..ListOptions::default() };
-    let list: Value = api.list(&options).await?;
-    send(&list["items"][0]);
-    options.resource_version = list["metadata"]["resourceVersion"].as_str().unwrap_or_default().to_owned();
-    let mut watcher = api.watch(&options).await?;
-    while let Some(Ok(event)) = watcher.next().await {
-        if let WatchEvent::Added(object) | WatchEvent::Modified(object) = event {
-            send(&object);
-        }
-    }
-    Ok(())
+    tokio::join!(keep(client.clone(), NODES, ListOptions::default(), REREAD.first, report), published_network::keep(&client, &publish), following);
 }
 
 /// Moves the spare ranges that hold one of `node_cidrs` to those in use. Returns whether there were any.

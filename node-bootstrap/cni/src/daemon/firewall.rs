@@ -87,9 +87,7 @@ pub(super) async fn keep_open(mut pod_cidrs: watch::Receiver<Vec<Cidr>>, mut sto
         // Read before the rules, so that a change during this round shows in the next.
         let before = std::mem::replace(&mut seen, nft::generation().map(|generation| (generation, cidrs.clone())));
         let nftables_is_open = !is_failing && seen.is_some() && seen == before;
-        let result = tokio::task::spawn_blocking(move || open(&cidrs, nftables_is_open))
-            .await
-            .unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()));
+        let result = super::blocking(move || open(&cidrs, nftables_is_open)).await;
         if let (Err(error), false) = (&result, is_failing) {
             tracing::warn!(error = error as &dyn std::error::Error, "failed to accept pod traffic in iptables' FORWARD chain; retrying");
         }

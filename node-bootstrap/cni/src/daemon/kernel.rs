@@ -231,8 +231,7 @@ pub fn write_configuration(config: &Config, pod_cidrs: &[Cidr], mtu: u32) -> Res
 /// Removes what this crate ever writes to the kernel: tables, firewall rules, tunnel, routes, bridge and whatever still hangs on it.
 pub async fn remove() -> Result<(), NetworkError> {
     wheelhouse_net::nft::remove_tables(&[TABLE, crate::policy::TABLE, HOST_PORTS]).await?;
-    let done = tokio::task::spawn_blocking(|| remove_links().and(firewall::close())).await;
-    Ok(done.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))?)
+    Ok(super::blocking(|| remove_links().and(firewall::close())).await?)
 }
 
 fn remove_links() -> Result<(), ProgramError> {

@@ -277,8 +277,7 @@ impl Network {
             }
         }
         let (records, support) = (self.config.data_directory.join(crate::NETWORK), self.support.clone());
-        let reopened = tokio::task::spawn_blocking(move || reopen_host_ports(&records, &support)).await;
-        if let Err(error) = reopened.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic())) {
+        if let Err(error) = blocking(move || reopen_host_ports(&records, &support)).await {
             tracing::warn!(?error, "failed to restore the host ports");
         }
     }
@@ -295,7 +294,9 @@ impl Network {
                     let source = std::error::Error::source(&error).map(|source| format!(": {source}")).unwrap_or_default();
                     let failure = format!("{error}{}", source.trim_end());
                     tracing::error!(error = failure, "failed to sync the routes to other nodes; retrying");
-                    self.report.send_modify(|report| report.failure = Some(failure));
+                    // Plain routes from before the setting may still be there.
+                    let refusal = self.joiner.may_send_plain_text().then(|| format!("pod traffic must be encrypted, and that is not set up: {failure}"));
+                    self.report.send_modify(|report| (report.failure, report.refusal) = (Some(failure), refusal.or(report.refusal.take())));
                 }
             }
         }
@@ -386,6 +387,11 @@ impl Network {
             Event::Policy(change) => self.rules_are_stale |= learn(&mut self.policies, change, |policy| (key(&policy.metadata), Some(policy))),
         }
     }
+}
+
+/// Runs work that waits for programs on a thread of its own.
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+    tokio::task::spawn_blocking(work).await.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))
 }
 
 fn key(meta: &k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta) -> (String, String) {

@@ -13,7 +13,7 @@ use wheelhouse_tenant_types::mesh::{KEY, MeshNode, PodEncryption};
 
 use super::mesh::{self, Facts, Settings, Tunnel, with_mesh_rules};
 use super::tunnel_guard::with_tunnel_guard;
-use super::{Config, Known, NetworkError, NodeNetwork, Report, kernel, report};
+use super::{Config, Known, NetworkError, NodeNetwork, Report, blocking, kernel, report};
 use crate::programs::Programs;
 
 /// Policies wait meanwhile.
@@ -37,7 +37,8 @@ pub(super) struct Joiner {
     pub settings: Settings,
     pub masquerade: [LoadedTable; 2],
     tunnel: Tunnel,
-    /// Of the last sync.
+    /// Of the last sync that succeeded.
+    encryption: PodEncryption,
     mtu: Option<u32>,
     device: Option<String>,
     kept_alive: Vec<IpAddr>,
@@ -64,7 +65,17 @@ impl Snapshot {
 impl Joiner {
     pub fn new(client: Client, settings: Settings) -> Self {
         let masquerade = [LoadedTable::unknown(), LoadedTable::unknown()];
-        Self { client, settings, masquerade, tunnel: Tunnel::default(), mtu: None, device: None, kept_alive: Vec::new(), unpublished: None }
+        Self {
+            client,
+            settings,
+            masquerade,
+            tunnel: Tunnel::default(),
+            encryption: PodEncryption::Off,
+            mtu: None,
+            device: None,
+            kept_alive: Vec::new(),
+            unpublished: None,
+        }
     }
 
     /// `None` until this node has a pod CIDR.
@@ -100,6 +111,7 @@ impl Joiner {
         self.publish_key(&config.node_name).await;
         kernel::write_configuration(config, &me.pod_cidrs, applied.mtu)?;
 
+        self.encryption = self.settings.encryption;
         let is_off = self.settings.encryption == PodEncryption::Off;
         let consequence = if is_required { "pod traffic must be encrypted" } else { "pod traffic is not encrypted" };
         let fault = outcome
@@ -115,9 +127,15 @@ impl Joiner {
             mesh_faults: fault
                 .into_iter()
                 .chain(outcome.warning.map(str::to_owned))
+                .chain(self.settings.doubt.clone())
                 .chain(facts.me.mistakes.iter().filter(|_| !is_off).cloned())
                 .collect(),
         }))
+    }
+
+    /// Whether encryption is required, and no sync has enforced that yet.
+    pub fn may_send_plain_text(&self) -> bool {
+        self.settings.encryption == PodEncryption::Required && self.encryption != PodEncryption::Required
     }
 
     /// The work of each [`mesh::TICK`] while encryption is on. Returns whether the interface is missing.
@@ -149,9 +167,4 @@ impl Joiner {
             Err(_) => tracing::warn!("timed out publishing the WireGuard key; retrying"),
         }
     }
-}
-
-/// Programs are waited for on a thread for that. There is one call at a time.
-async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
-    tokio::task::spawn_blocking(work).await.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))
 }

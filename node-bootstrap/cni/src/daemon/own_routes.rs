@@ -15,6 +15,9 @@ use crate::programs::{ProgramError, Programs};
 /// Of a route that must not replace one of the machine's to the same destination.
 pub const LOW_PRIORITY: &str = "metric 4087";
 
+/// The type of a fence. With `-N`, some versions of `ip` print its number.
+const UNREACHABLE: [&str; 2] = ["7", "unreachable"];
+
 /// A route of the main table that this crate did not write.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Route {
@@ -55,7 +58,7 @@ impl Routes {
             if route["protocol"] != protocol.as_str() {
                 let is_connected = gateway.is_none() && !device.is_empty();
                 self.foreign.extend((!is_our_device).then(|| Route { destination, device: device.to_owned(), is_connected }));
-            } else if gateway.is_none() && !is_our_device {
+            } else if UNREACHABLE.iter().any(|spelling| route["type"] == *spelling) {
                 self.fences.insert(destination);
             } else {
                 let mut words: Vec<&str> = gateway.into_iter().flat_map(|gateway| ["via", gateway]).collect();
@@ -151,6 +154,14 @@ mod tests {
         assert_eq!(routes.fence_lines(&ranges), "route replace unreachable 10.8.0.0/16 metric 4087 proto 87\n");
         assert_eq!(routes.unfence_lines(&ranges), "route del unreachable fd00::/48 proto 87\n");
         assert_eq!([[192, 168, 7, 7], [172, 16, 0, 3]].map(|address| routes.leads_to(&address.into())), [true, false]);
+    }
+
+    #[test]
+    fn a_route_of_our_protocol_on_another_device_is_surplus_and_not_a_fence() {
+        let mut routes = Routes::default();
+        routes.extend(&json!([{"dst": "10.244.5.0/24", "dev": "eth0", "protocol": "87", "flags": []}]));
+        assert_eq!(routes.unfence_lines(&[]), "");
+        assert_eq!(routes.without_unchanged(&mut BTreeMap::new()), ["10.244.5.0/24".parse().unwrap()].into());
     }
 
     #[test]

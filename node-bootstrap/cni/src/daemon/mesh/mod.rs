@@ -52,6 +52,8 @@ pub struct Settings {
     pub is_on_trial: bool,
     /// The control plane's address, which is never routed into the tunnel.
     pub control_plane: Option<IpAddr>,
+    /// Why `encryption` may be out of date. It is reported with the mesh's faults.
+    pub doubt: Option<String>,
 }
 
 /// The mesh on this node.

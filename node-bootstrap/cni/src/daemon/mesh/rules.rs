@@ -8,7 +8,7 @@ use wheelhouse_tenant_types::mesh::{MeshNode, PodEncryption};
 use super::device::PREFIX;
 use crate::BRIDGE;
 
-/// The tunnel has the pods' MTU, which leaves room for VXLAN's 50 bytes. WireGuard takes up to 80, so TCP is told to send less. Larger datagrams are
+/// The tunnel has the pods' MTU, which leaves room for VXLAN's 50 bytes. WireGuard takes up to 80, so rules lower TCP's MSS. Larger datagrams are
 /// fragmented outside the tunnel, whereas a lower MTU would lose the first one of each running pod.
 const EXTRA_OVERHEAD: u32 = 30;
 
