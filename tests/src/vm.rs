@@ -113,13 +113,12 @@ impl Vm {
         Self::at_port(lan, name, namespace, address, port)
     }
 
-    /// A machine at a site of its own, with the addresses 172.16.`site`.2 and fd16:`site`::2. It cannot [`reboot`](Self::reboot).
+    /// A machine at a site of its own, with the addresses 172.16.`site`.2 and fd16:`site`::2.
     pub fn behind_nat(lan: &Lan, name: &str, site: u8) -> Self {
         let (namespace, router) = (Namespace::new(name), Namespace::new("nat"));
         let (_, port) = lan.attach(&router);
         router.masquerade("eth0");
-        namespace.join("eth0", &format!("172.16.{site}.2/24"), &router, "lan", &format!("172.16.{site}.1/24"));
-        namespace.ip(&format!("route add default via 172.16.{site}.1"));
+        connect_to_router(&namespace, &router, site);
         let mut machine = Self::at_port(lan, name, namespace, format!("172.16.{site}.2"), port);
         machine.router = Some(router);
         machine.add_ipv6(site, 2);
@@ -351,8 +350,15 @@ impl Vm {
         self.kill_everything();
         let _ = std::fs::remove_dir_all(self.at("run"));
         self.namespace = Namespace::new(&self.name);
-        let number = self.address.rsplit('.').next().and_then(|number| number.parse().ok()).expect("an address of the link");
-        (self.address, self.port) = lan.attach_as(&self.namespace, number);
+        let octets = self.address.parse::<std::net::Ipv4Addr>().expect("an IPv4 address").octets();
+        if let Some(router) = &self.router {
+            // The kernel may not have removed the old namespace's link yet.
+            router.run("sh", &["-c", "ip link del lan || true"], "");
+            connect_to_router(&self.namespace, router, octets[2]);
+            self.add_ipv6(octets[2], 2);
+        } else {
+            (self.address, self.port) = lan.attach_as(&self.namespace, octets[3]);
+        }
         self.links = links(&self.namespace);
         self.start();
     }
@@ -399,6 +405,11 @@ impl Vm {
             let _ = std::fs::remove_dir(group);
         }
     }
+}
+
+fn connect_to_router(machine: &Namespace, router: &Namespace, site: u8) {
+    machine.join("eth0", &format!("172.16.{site}.2/24"), router, "lan", &format!("172.16.{site}.1/24"));
+    machine.ip(&format!("route add default via 172.16.{site}.1"));
 }
 
 impl Drop for Vm {

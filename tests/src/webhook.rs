@@ -50,8 +50,13 @@ struct Receiver {
 
 impl Webhook {
     pub fn start() -> Self {
-        let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
-        let (ca, certificate, key) = server_certificate(&[]);
+        Self::start_on("127.0.0.1", &[])
+    }
+
+    /// Listens on another address of this machine, with a certificate that has `names` too.
+    pub fn start_on(address: &str, names: &[&str]) -> Self {
+        let listener = TcpListener::bind((address, 0)).expect("a free port");
+        let (ca, certificate, key) = server_certificate(names);
         let tls = api_server_config(CertificateSlot::from_pem(&certificate, &key).expect("a key pair"), &[b"http/1.1"]).expect("TLS settings");
         let webhook = Self { address: listener.local_addr().expect("an address").to_string(), ca, paths: Arc::default() };
         let serving = webhook.clone();

@@ -6,6 +6,8 @@ mod autoscaling;
 mod csi;
 #[path = "nodes/devices/main.rs"]
 mod devices;
+#[path = "nodes/dual_stack.rs"]
+mod dual_stack;
 #[path = "nodes/mesh.rs"]
 mod mesh;
 #[path = "node.rs"]

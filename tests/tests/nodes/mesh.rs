@@ -1,10 +1,13 @@
 //! A running cluster becomes dual-stack and encrypted, with real agents and pods at three sites. Needs root.
 #![cfg(test)]
 
+use std::time::Instant;
+
 use serde_json::{Value, json};
+use wheelhouse_base::{Clock, SystemClock, rfc3339};
 use wheelhouse_net::testing::Capture;
 use wheelhouse_tests::workload::{Cluster, TIMEOUT, condition, pod};
-use wheelhouse_tests::{Tenant, holds, observe, sites, until};
+use wheelhouse_tests::{Tenant, Vm, holds, observe, sites, until};
 
 const MARKER: &str = "secret-of-a-pod";
 const RANGES: &str = "ipv6CIDRs=fd12:3456:789a::/49,fd12:3456:789a:8000::/112";
@@ -19,6 +22,18 @@ fn paths(tenant: &Tenant, node: &str) -> Value {
     tenant.run(&["cluster", "paths", "demo", "--node", node, "-o", "json"]).json()
 }
 
+/// Starts the pods `client` on vm-2 and `web` on vm-3, and the Service `web`.
+fn start_pods(cluster: &Cluster, policy: &str) {
+    for (name, node) in [("client", "vm-2"), ("web", "vm-3")] {
+        let mut pod = pod(name, &format!("mkdir -p /www; echo {MARKER} >/www/index.html; exec httpd -f -h /www"));
+        pod["spec"]["nodeName"] = node.into();
+        cluster.create(&pod);
+    }
+    let spec = json!({"selector": {"app": "web"}, "ports": [{"port": 80}], "type": "NodePort", "ipFamilyPolicy": policy});
+    cluster.create(&json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "web"}, "spec": spec}));
+    cluster.ready("pod/client");
+}
+
 #[test]
 fn nodes_behind_nat_say_that_they_are_cut_off_and_then_serve_pods_over_both_families() {
     let Some((cluster, tenant)) = Cluster::start_with_tenant() else { return };
@@ -31,14 +46,7 @@ fn nodes_behind_nat_say_that_they_are_cut_off_and_then_serve_pods_over_both_fami
     assert_eq!(cluster.kubectl.object(&["service/early"])["spec"]["ipFamilies"], json!(["IPv4"]));
 
     machines.iter_mut().for_each(|machine| cluster.join(machine, &[]));
-    for (name, node) in [("client", "vm-2"), ("web", "vm-3")] {
-        let mut pod = pod(name, &format!("mkdir /www; echo {MARKER} >/www/index.html; exec httpd -f -h /www"));
-        pod["spec"]["nodeName"] = node.into();
-        cluster.create(&pod);
-    }
-    let spec = json!({"selector": {"app": "web"}, "ports": [{"port": 80}], "type": "NodePort", "ipFamilyPolicy": "RequireDualStack"});
-    cluster.create(&json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "web"}, "spec": spec}));
-    cluster.ready("pod/client");
+    start_pods(&cluster, "RequireDualStack");
     assert!(cluster.ready("pod/web")["status"]["podIPs"][1]["ip"].as_str().unwrap().starts_with("fd12:3456:789a:2::"));
     assert_eq!(cluster.kubectl.object(&["node/vm-3"])["status"]["addresses"][1], json!({"type": "InternalIP", "address": "fd16:3::2"}));
     let cut_off = cluster.wait("node/vm-2", "says that it is cut off", |node| holds(node, "NetworkDegraded"));
@@ -81,6 +89,13 @@ fn nodes_behind_nat_say_that_they_are_cut_off_and_then_serve_pods_over_both_fami
     cluster.run(r#"patch -n kube-system configmap wheelhouse-network -p {"data":{"podEncryption":"preferred"}}"#);
     until("the setting is published again", TIMEOUT, || published("required".into()).then_some(()));
 
+    // A mistake in another key of that ConfigMap shows on the Nodes, until the key is removed.
+    let is_at_fault = |node: &Value| condition(node, "NetworkDegraded")["message"].as_str().is_some_and(|message| message.contains("for clusterDNS"));
+    cluster.run(r#"patch -n kube-system configmap wheelhouse-network -p {"data":{"clusterDNS":"typo"}}"#);
+    cluster.wait("node/vm-1", "names the key", is_at_fault);
+    cluster.run(r#"patch -n kube-system configmap wheelhouse-network -p {"data":{"clusterDNS":null}}"#);
+    cluster.wait("node/vm-1", "has the key again", |node| !is_at_fault(node));
+
     tenant.run(&["cluster", "create", "copy", "--from", "demo", "--wait=120s"]).ok();
     let copy = tenant.kubectl("copy");
     assert_eq!(copy.object(&["service/web"])["spec"]["clusterIPs"], service["clusterIPs"]);
@@ -89,4 +104,51 @@ fn nodes_behind_nat_say_that_they_are_cut_off_and_then_serve_pods_over_both_fami
     tenant.run(&["cluster", "settings", "demo", "--reset", "podEncryption"]).ok();
     until("the nodes are told", TIMEOUT, || published(Value::Null).then_some(()));
     cluster.wait("node/vm-1", "has withdrawn its key", |node| node["metadata"]["annotations"]["network.wheelhouse.dev/public-key"].is_null());
+}
+
+#[test]
+#[ignore = "slow; make soak runs it"]
+fn nothing_is_plain_across_a_restore_reboots_and_the_death_of_a_relay() {
+    let Some((cluster, tenant)) = Cluster::start_with_tenant() else { return };
+    let mut machines = sites::machines(&cluster.lan, 3);
+    machines.push(Vm::new(&cluster.lan, "vm-4"));
+    machines.iter_mut().for_each(|machine| cluster.join(machine, &[]));
+    sites::describe(&cluster.kubectl, &machines);
+    cluster.run(&format!("annotate node vm-4 network.wheelhouse.dev/endpoint={}:51820", machines[3].address));
+    cluster.run("label node vm-4 node-restriction.kubernetes.io/wheelhouse-relay=true");
+    start_pods(&cluster, "SingleStack");
+    // A DNS query carries the marker without a handshake, so it shows also on a path that is dead.
+    let target = cluster.ready("pod/web")["status"]["podIP"].take();
+    let mut shouter = pod("shouter", &format!("while :; do busybox timeout 1 nslookup {MARKER} {target} & sleep 0.2; done >/dev/null 2>&1"));
+    shouter["spec"]["nodeName"] = "vm-2".into();
+    cluster.create(&shouter);
+    let plain = Capture::start(machines[1].uplink(), MARKER);
+    until("the capture shows plain traffic", TIMEOUT, || (plain.matches() > 0).then_some(()));
+
+    let before = rfc3339(SystemClock.now());
+    tenant.run(&["cluster", "settings", "demo", "podEncryption=required"]).ok();
+    let flows = |what: &str| until(&format!("traffic flows {what}"), TIMEOUT, || fetches(&cluster, "client", "web").then_some(()));
+    flows("through the relay");
+    let captures = [1, 2].map(|index| Capture::start(machines[index].uplink(), MARKER));
+
+    tenant.run(&["cluster", "restore", "demo", "--at", &before, "--yes"]).ok();
+    flows("after a restore to before the setting");
+    machines[1].kill_agent();
+    machines[1].namespace.end_wireguard();
+    machines[1].start();
+    flows("after the agent and WireGuard were killed");
+    for index in [1, 2] {
+        machines[index].reboot(&cluster.lan);
+        flows("after a reboot");
+    }
+    cluster.wait("pod/shouter", "runs again", |pod| holds(pod, "Ready") && pod["status"]["containerStatuses"][0]["restartCount"] != 0);
+
+    assert_eq!(paths(&tenant, "vm-2")["peers"][1]["details"], "through vm-1");
+    machines[0].set_link(false);
+    let died = Instant::now();
+    assert!(!fetches(&cluster, "client", "web"));
+    flows("through the second relay");
+    eprintln!("relay failover: {:?}", died.elapsed());
+    assert_eq!(paths(&tenant, "vm-2")["peers"][1]["details"], "through vm-4");
+    assert!(captures.iter().all(|capture| capture.matches() == 0 && capture.others() > 0));
 }

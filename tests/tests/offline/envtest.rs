@@ -97,6 +97,15 @@ fn pod() -> Value {
 }
 
 #[test]
+fn a_second_service_range_gives_services_both_families() {
+    let suite = Suite::new();
+    let (_server, admin) = suite.start("", "--service-cluster-ip-range=10.0.0.0/24,fd00:96::/112");
+    let service = json!({"metadata": {"name": "a"}, "spec": {"ports": [{"port": 80}], "ipFamilyPolicy": "RequireDualStack"}});
+    let spec = post(&admin, "/api/v1/namespaces/default/services", service).json()["spec"].take();
+    assert!(spec["clusterIPs"][1].as_str().is_some_and(|address| address.starts_with("fd00:96::")), "{spec}");
+}
+
+#[test]
 fn the_default_flags_give_rbac_tokens_and_webhooks_on_loopback() {
     let suite = Suite::new();
     let (mut server, admin) = suite.start("--version 1.35.x", "");
