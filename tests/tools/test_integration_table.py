@@ -22,7 +22,7 @@ class Table(unittest.TestCase):
         ran = table(("passed", []), ("passed", ["IPv6"]), ("partly", ["IPv6"]), ("failed", ["IPv6"]), ("unused", []))
         self.assertEqual(ran.returncode, 0)
         self.assertIn("| API server alone | 1 | 1 | 1 | 2 |", ran.stdout)
-        self.assertIn("| IPv6 Services | 2 | `p`: N2¹, N3 |", ran.stdout)
+        self.assertIn("| IPv6 as the first or only family of Services | 2 | `p`: N2¹, N3 |", ran.stdout)
 
     def test_a_failure_without_a_reason_fails(self) -> None:
         ran = table(("failed", []))
