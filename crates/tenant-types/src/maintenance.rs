@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 #[serde(default, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct Maintenance {
-    /// The setting `maintenanceWindow`. Null if the cluster has none.
+    /// The setting `maintenanceWindow`. Null if it is not set.
     pub window: Option<String>,
     /// Nothing starts before this time. Null unless the window is paused.
     #[schema(format = DateTime)]

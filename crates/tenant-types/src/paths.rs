@@ -8,7 +8,7 @@ use utoipa::{IntoParams, ToSchema};
 #[serde(default, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct NetworkPaths {
-    /// The value that the nodes have been told: `off`, `preferred` or `required`.
+    /// The value that is published to the nodes: `off`, `preferred` or `required`.
     pub pod_encryption: String,
     /// All nodes, or the one that was asked for.
     pub nodes: Vec<NodePaths>,

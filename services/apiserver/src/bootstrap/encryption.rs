@@ -1,4 +1,4 @@
-//! Tells nodes that pod traffic needs less encryption.
+//! Lowers `podEncryption` in the nodes' ConfigMap.
 //!
 //! [`EssentialsController`](super::EssentialsController) raises the published value to the setting, and never lowers it: a leader whose host
 //! has missed a change would send pod traffic in plain text. A leader lowers it here, once the system cluster has confirmed the setting.
@@ -9,7 +9,7 @@ use wheelhouse_kinds::fleet::cluster::settings::PodEncryption;
 
 use super::NODE_NETWORK;
 
-/// What nodes are told now.
+/// The value in the nodes' ConfigMap.
 pub struct Published {
     pub encryption: PodEncryption,
     resource_version: Value,

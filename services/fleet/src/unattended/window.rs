@@ -108,7 +108,7 @@ impl Facts<'_> {
         causes.into_iter().find_map(|(applies, cause)| applies.then_some(cause))
     }
 
-    /// The record of the last occurrence, if it has none although the tenant had chosen a task by then. It is not made up for.
+    /// A record that the service missed the last window, if the tenant had chosen a task by then. Its tasks wait for the next window.
     fn missed(&self, last: Option<&Run>) -> Option<Run> {
         let mut run = Run::of(&self.cluster, self.window.as_ref()?.previous(self.now)?);
         let starts = run.starts;

@@ -50,7 +50,7 @@ pub(super) fn follow_policy(new: &mut ServiceSpec, old: &ServiceSpec) -> ErrorLi
     errors
 }
 
-/// Adds the family of each address that has none.
+/// Extends `ipFamilies` until it lists the family of each address in `clusterIPs`.
 fn infer(spec: &mut ServiceSpec) {
     let unlisted = items(&spec.cluster_ips).iter().take_while(|address| *address != HEADLESS).skip(items(&spec.ip_families).len());
     for address in unlisted {

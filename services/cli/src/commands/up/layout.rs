@@ -221,7 +221,7 @@ impl Layout {
         let endpoint = format!("https://{}", self.internal_endpoint());
         if let Some(name) = self.host_names().find(|name| self.up.recover && self.is_joined(name)) {
             return Err(CliError::Usage(format!(
-                "cannot recover while {} has data; move the hosts' folders away first",
+                "cannot recover while {} has data; move the hosts' folders away first, or if they are recovered already, leave out --recover",
                 self.host_dir(&name).display()
             )));
         }
