@@ -47,7 +47,9 @@ async fn an_ipv6_address_is_held_once_in_any_spelling_and_released_with_its_serv
     assert_eq!(create("a", "FD00:96:0::A").await.expect(201)["spec"]["ipFamilies"], json!(["IPv6"]));
     assert_eq!(ipv6_addresses(&h).await, ["fd00:96::a"]);
     create("b", "fd00:96::a").await.expect_error(422, "provided IP is already allocated");
-    create("b", "fd00:97::a").await.expect_error(422, "The range of valid IPs is fd00:96::/112");
+    create("b", "fd00:97::a").await.expect_error(422, "the provided network does not match the current range");
+    let dry_run = h.post(&format!("{CORE}/services?dryRun=All"), &service("b", json!({"clusterIP": "fd00:97::a"}))).await;
+    dry_run.expect_error(422, "The range of valid IPs is fd00:96::/112");
     h.delete(&format!("{CORE}/services/a")).await.expect(200);
     create("b", "fd00:96::a").await.expect(201);
 }

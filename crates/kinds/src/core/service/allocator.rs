@@ -198,9 +198,10 @@ impl Picker<'_> {
         let any_range = |test: fn(&Range, IpAddr) -> bool| address.is_some_and(|address| self.ranges.ready.iter().any(|range| test(range, address)));
         let why = if self.held.contains(&key) {
             return Some(text.to_owned());
-        } else if any_range(Range::is_edge) {
+        } else if any_range(Range::is_edge) || !(self.cx.dry_run || any_range(Range::contains)) {
             "the provided network does not match the current range".to_owned()
         } else if !any_range(Range::contains) {
+            // As in Kubernetes, only a dry run names the range.
             format!("the provided IP ({text}) is not in the valid range. The range of valid IPs is {own}")
         } else if !self.is_free(&key) {
             "provided IP is already allocated".to_owned()
@@ -443,14 +444,11 @@ mod tests {
     #[test]
     fn foreign_addresses_are_refused() {
         let network = ServiceNetwork::default();
-        for (address, why) in [
-            ("10.97.0.1", "is not in the valid range. The range of valid IPs is 10.96.0.0/16"),
-            ("10.96.0.0", "the provided network does not match the current range"),
-        ] {
+        for address in ["10.97.0.1", "10.96.0.0"] {
             let mut object = service("ClusterIP");
             object["spec"]["clusterIP"] = address.into();
             let Err(error) = allocate(&network, 1, &mut object, None) else { panic!("{address} was allocated") };
-            assert!(error.message.contains(why), "{}", error.message);
+            assert!(error.message.contains("the provided network does not match the current range"), "{}", error.message);
         }
     }
 }
