@@ -17,7 +17,7 @@ OUR_FLAGS = ("--ipv6-services", IPV6_RANGE)
 DEFAULT_CASES = 500
 
 SERVICES = "/api/v1/namespaces/default/services"
-_ADDRESSES = "/apis/networking.k8s.io/v1/ipaddresses"
+IP_ADDRESSES = "/apis/networking.k8s.io/v1/ipaddresses"
 _FIELDS = ("type", "clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy")
 _UPDATES = 4
 _PRINTED = 20
@@ -81,7 +81,7 @@ def _outcome(response: Response) -> str:
 
 
 def _held(client: Client) -> set[str]:
-    items = client.require(Request("GET", _ADDRESSES))["items"]
+    items = client.require(Request("GET", IP_ADDRESSES))["items"]
     return {item["metadata"]["name"] for item in items if item["spec"]["parentRef"]["name"] == "families"}
 
 
@@ -93,7 +93,7 @@ def _play(client: Client, steps: list[tuple[str, Json]], is_stock: bool) -> list
     path, outcomes = f"{SERVICES}/families", []
     service: Json = {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "families"}, "spec": {"ports": [{"port": 80}], "selector": {"app": "a"}}}
     for name in _held(client) if is_stock else ():
-        client.send(Request("DELETE", f"{_ADDRESSES}/{name}"))
+        client.send(Request("DELETE", f"{IP_ADDRESSES}/{name}"))
     for method, edit in steps:
         resolved = {field: _with_own(value, service["spec"].get("clusterIPs", [])) for field, value in edit.items()}
         if resolved.get("type", service["spec"].get("type")) == "ExternalName":

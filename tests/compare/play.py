@@ -1,11 +1,13 @@
 """Plays a case on one server and records what a client sees."""
 
+import ipaddress
 from urllib.parse import quote
 
 from . import protobuf
 from .case import MERGE_PATCH, Case, Resource
 from .client import Client, Request, Response, wait_for
 from .differences import Observation
+from .families import IP_ADDRESSES
 from .normalize import SERVER_WRITES_STATUS, normalize
 from .sandbox import SetupError
 from .tree import ABSENT, Edit, Json, get
@@ -18,8 +20,9 @@ SETTLE_SECONDS = 180
 class Player:
     """Holds at most one object on its server, and reuses it while cases leave it unchanged."""
 
-    def __init__(self, client: Client) -> None:
+    def __init__(self, client: Client, leaks_addresses: bool = False) -> None:
         self._client = client
+        self._leaks_addresses = leaks_addresses
         self._held: Case | None = None
         self._stored: Json = None
 
@@ -29,7 +32,7 @@ class Player:
         request = case.request(self._stored)
         real = not case.dry_run and case.resource.stored
         version = self._list_version(case.resource) if real else ""
-        response = self._client.send(request)
+        response = self._write(request)
         if response.code == 0:
             wait_for(f"{self._client.name} to answer again", lambda: self._client.get("/version").ok, SETTLE_SECONDS)
         steps = [_observe("write", response)]
@@ -47,7 +50,7 @@ class Player:
         if self._held or case.verb.creates:
             return None
         path = case.resource.path(case.base)
-        response = self._client.send(Request("POST", case.resource.collection, case.base))
+        response = self._write(Request("POST", case.resource.collection, case.base))
         if not response.ok:
             return response
         if case.resource.kind in SERVER_WRITES_STATUS:
@@ -61,6 +64,21 @@ class Player:
         self._held = case
         self._stored = response.json()
         return None
+
+    def _write(self, request: Request) -> Response:
+        """kube-apiserver's repair loop can recreate the IPAddress of a deleted Service, which then refuses later cases for minutes."""
+        response = self._client.send(request)
+        if self._leaks_addresses and b"provided IP is already allocated" in response.content and self._delete_leaked_addresses():
+            return self._client.send(request)
+        return response
+
+    def _delete_leaked_addresses(self) -> bool:
+        services = self._client.require(Request("GET", "/api/v1/services"))["items"]
+        held = {str(ipaddress.ip_address(address)) for service in services for address in service["spec"].get("clusterIPs", []) if address != "None"}
+        leaked = {item["metadata"]["name"] for item in self._client.require(Request("GET", IP_ADDRESSES))["items"]} - held
+        for name in leaked:
+            self._client.send(Request("DELETE", f"{IP_ADDRESSES}/{name}"))
+        return bool(leaked)
 
     def _list_version(self, resource: Resource) -> str:
         return str(self._client.require(Request("GET", f"{resource.collection}?limit=1"))["metadata"]["resourceVersion"])

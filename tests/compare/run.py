@@ -18,7 +18,7 @@ PROGRESS_CASES = 5000
 
 class Run:
     def __init__(self, stock: Client, ours: Client, report: Report) -> None:
-        self._stock = Player(stock)
+        self._stock = Player(stock, leaks_addresses=True)
         self._ours = Player(ours)
         self._report = report
 
