@@ -340,6 +340,22 @@ tests:
         eval_time: 22m
         exp_samples:
           - {labels: '{alertname="WheelhouseBucketThrottled"}', value: 1}
+  - name: only a lag beyond a cluster's upload wait is late
+    interval: 1m
+    input_series:
+      - {series: 'wheelhouse_archive_lag_seconds{cluster="patient"}', values: 290x10}
+      - {series: 'wheelhouse_archive_wait_seconds{cluster="patient"}', values: 300x10}
+      - {series: 'wheelhouse_audit_lag_seconds{cluster="patient"}', values: 290x10}
+      - {series: 'wheelhouse_audit_wait_seconds{cluster="patient"}', values: 300x10}
+      - {series: 'wheelhouse_archive_lag_seconds{cluster="late"}', values: 120x10}
+      - {series: 'wheelhouse_archive_wait_seconds{cluster="late"}', values: 60x10}
+      - {series: 'wheelhouse_audit_lag_seconds{cluster="on-an-older-host"}', values: 61x10}
+    promql_expr_test:
+      - expr: count without (alertstate, severity, job) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="WheelhouseArchiveBehind", cluster="late"}', value: 1}
+          - {labels: '{alertname="WheelhouseAuditBehind", cluster="on-an-older-host"}', value: 1}
   - name: the bucket lacks a feature
     interval: 1m
     input_series:

@@ -6,6 +6,8 @@ use std::time::Duration;
 use clap::Args;
 use wheelhouse_archive::{CUT_AFTER, RecoveryPublicKey, Retention};
 use wheelhouse_base::{ClusterId, Moment};
+use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
+use wheelhouse_kinds::fleet::cluster::settings::table::UPLOAD_WAIT;
 
 #[derive(Clone, Debug, Args)]
 pub struct ExportArchive {
@@ -62,18 +64,19 @@ pub struct ArchiveFlags {
     pub timers: Timers,
 }
 
-// Uploads cannot be delayed further: a clone waits only 10 s for those of its source.
+// A wait stays below that of heartbeats, which is six minutes. The setting `uploadWait` has the same range.
 #[derive(Clone, Copy, Debug, Args)]
 pub struct Timers {
-    /// Seconds for which a cluster's changes are collected before an upload, from 1 to 5. Fewer cost more requests.
+    /// Seconds for which a cluster's changes are collected before an upload, from 1 to 300. Fewer cost more requests, and more can lose more.
     #[arg(long, env = "WHEELHOUSE_ARCHIVE_UPLOAD_SECONDS", value_name = "SECONDS")]
-    #[arg(default_value_t = Timers::default().archive_upload_seconds, value_parser = clap::value_parser!(u64).range(1..=5))]
+    #[arg(default_value_t = Timers::default().archive_upload_seconds, value_parser = clap::value_parser!(u64).range(1..=300))]
     pub archive_upload_seconds: u64,
-    /// Seconds for which audit events are collected before an upload, from 1 to 5. Fewer cost more requests.
+    /// Seconds for which audit events are collected before an upload, from 1 to 300. Fewer cost more requests, and more can lose more.
     #[arg(long, env = "WHEELHOUSE_AUDIT_UPLOAD_SECONDS", value_name = "SECONDS")]
-    #[arg(default_value_t = Timers::default().audit_upload_seconds, value_parser = clap::value_parser!(u64).range(1..=5))]
+    #[arg(default_value_t = Timers::default().audit_upload_seconds, value_parser = clap::value_parser!(u64).range(1..=300))]
     pub audit_upload_seconds: u64,
-    /// Seconds after which a write's missing audit event is recovered from its receipt. An event that arrives later is logged twice.
+    /// Seconds after which a write's missing audit event is recovered from its receipt. An event that arrives later is logged twice. An upload
+    /// wait of over 5 seconds adds to it.
     #[arg(long, env = "WHEELHOUSE_AUDIT_REPAIR_SECONDS", value_name = "SECONDS")]
     #[arg(default_value_t = Timers::default().audit_repair_seconds, value_parser = clap::value_parser!(u64).range(1..=300))]
     pub audit_repair_seconds: u64,
@@ -96,7 +99,17 @@ impl Timers {
     }
 
     pub fn audit_repair(self) -> Duration {
-        Duration::from_secs(self.audit_repair_seconds)
+        Duration::from_secs(self.audit_repair_seconds) + self.audit_upload().saturating_sub(CUT_AFTER)
+    }
+
+    /// The timers of one cluster. The system cluster never waits longer than by default, because a recovery finds all clusters and keys through it.
+    #[must_use]
+    pub fn of_cluster(self, cluster: &ClusterId, settings: &ClusterSettings) -> Self {
+        let longest = if cluster.is_system() { CUT_AFTER.as_secs() } else { u64::MAX };
+        let own = settings.read(&UPLOAD_WAIT).map(|wait| wait.as_secs());
+        let [archive_upload_seconds, audit_upload_seconds] =
+            [self.archive_upload_seconds, self.audit_upload_seconds].map(|of_host| own.unwrap_or(of_host).min(longest));
+        Self { archive_upload_seconds, audit_upload_seconds, ..self }
     }
 }
 

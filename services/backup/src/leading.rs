@@ -50,12 +50,24 @@ impl ReplicaBackup {
         while let Some((archiver, backups)) = self.ensure_archiver().zip(self.service.backups.as_ref()) {
             tokio::select! {
                 _ = async { tokio::join!(archiver.run(), own_bucket::run(backups, self)) } => break,
+                () = self.follow_upload_wait() => {}
                 () = self.reclaim(backups, &archiver) => {}
                 () = backups.recipient_replaced(archiver.recipient()) => {}
             }
             *self.archiver.lock() = None;
         }
         std::future::pending().await
+    }
+
+    /// Never returns.
+    async fn follow_upload_wait(&self) {
+        let mut settings = self.replica.settings.clone();
+        loop {
+            self.archiver().into_iter().chain(self.copy_archiver()).for_each(|archiver| archiver.set_cut_after(self.upload_wait()));
+            if settings.changed().await.is_err() {
+                return std::future::pending().await;
+            }
+        }
     }
 
     /// Uploads what is still waiting, before a leader stops. There may be no next leader to do it.

@@ -41,6 +41,7 @@ pub mod volumes;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
@@ -176,7 +177,7 @@ impl Backups {
         let store = Arc::clone(&backup.replica.store);
         let timeline = backup.timeline.clone();
         Archiver::new(ArchiverParts { archive, store, timeline, escrow, retention: self.retention, founded, rebuilt_from, urgency: urgency::of })
-            .with_cut_after(self.timers.archive_upload())
+            .with_cut_after(backup.upload_wait())
     }
 
     /// The archive of `bundle`'s cluster, read and written at the expense of `server`'s.
@@ -259,7 +260,12 @@ impl ReplicaBackup {
             archive: self.archive.clone(),
             transit: self.replica.server.transit().clone(),
             volumes: Arc::clone(&self.volumes),
+            source: source::Own::new(&self.service, &self.replica),
         }
+    }
+
+    fn upload_wait(&self) -> Duration {
+        self.replica.timers(&self.service).archive_upload()
     }
 
     fn problem(&self) -> String {
@@ -308,6 +314,8 @@ impl ReplicaBackup {
         let archiver = self.archiver().filter(|_| self.replica.store.leadership().borrow().here);
         let lag = archiver.and_then(|archiver| archiver.behind_since()).map_or(0.0, |since| self.service.clock.now().since(since).as_secs_f64());
         let help = "Age of the oldest change that is not archived, node heartbeats aside.";
-        metrics.gauge("wheelhouse_archive_lag_seconds", help, &[("cluster", self.replica.id.cluster.as_str())]).set(lag);
+        let labels = [("cluster", self.replica.id.cluster.as_str())];
+        metrics.gauge("wheelhouse_archive_lag_seconds", help, &labels).set(lag);
+        metrics.gauge("wheelhouse_archive_wait_seconds", "How long a change may wait for its upload.", &labels).set(self.upload_wait().as_secs_f64());
     }
 }

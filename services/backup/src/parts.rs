@@ -18,6 +18,7 @@ use wheelhouse_schema::Minor;
 use wheelhouse_store::Store;
 
 use crate::Backups;
+use crate::flags::Timers;
 
 /// What all replicas of a host share.
 #[non_exhaustive]
@@ -107,6 +108,10 @@ impl Service {
     ) -> Arc<Self> {
         Arc::new(Self { backups, clock, system, operator_key, data_dir, base_domain, endpoint })
     }
+
+    pub(crate) fn timers(&self) -> Timers {
+        self.backups.as_ref().map(Backups::timers).unwrap_or_default()
+    }
 }
 
 impl Replica {
@@ -122,6 +127,11 @@ impl Replica {
         let id = Id::of(&orders.borrow());
         let serves = !orders.borrow().suspended;
         Arc::new(Self { id, store, group, server, bundle, serves, orders, settings })
+    }
+
+    /// The host's timers, as the cluster's settings change them.
+    pub fn timers(&self, service: &Service) -> Timers {
+        service.timers().of_cluster(&self.id.cluster, &self.settings.borrow())
     }
 
     /// The fleet's orders.

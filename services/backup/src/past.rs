@@ -16,7 +16,7 @@ use wheelhouse_runtime::budget::Account;
 use wheelhouse_store::Store;
 
 use crate::volumes::VolumeBackups;
-use crate::{NO_ARCHIVE, urgency};
+use crate::{NO_ARCHIVE, source, urgency};
 
 /// A client's clock may be ahead by this much, and "now" still means the present.
 const CLOCK_TOLERANCE: std::time::Duration = std::time::Duration::from_secs(5);
@@ -33,6 +33,7 @@ pub struct ClusterPast {
     /// Pays for records that the store no longer has.
     pub transit: Account,
     pub(crate) volumes: Arc<VolumeBackups>,
+    pub(crate) source: source::Own,
 }
 
 #[async_trait]
@@ -85,16 +86,21 @@ impl ClusterPast {
 
     async fn in_archive(&self, moment: Moment, prefixes: &[Bytes], account: Option<&Account>, present: &Snapshot) -> Result<Recalled, RecallError> {
         let archive = self.archive.as_ref().ok_or_else(|| RecallError::Unreachable(format!("cannot restore {moment}: {NO_ARCHIVE}")))?;
-        let recalled = archive.recall(moment, &Selection { prefixes, present: Some(present), account }).await.map_err(for_tenant)?;
-        // The archive answers every later time with its last state, but the cluster may have changed before that time.
-        if let Moment::Time(time) = moment
-            && recalled.is_last
-            && time > recalled.point.time
-            && self.first_change_after(recalled.point.revision, present).is_some_and(|change| !change.is_after(time))
-        {
-            return Err(RecallError::Unavailable(format!("cannot restore {moment} yet: changes after {} are not archived", recalled.point)));
+        let mut has_asked = false;
+        loop {
+            let recalled = archive.recall(moment, &Selection { prefixes, present: Some(present), account }).await.map_err(for_tenant)?;
+            let point = recalled.point;
+            // The archive answers every later time with its last state, but the cluster may have changed before that time.
+            let has_changed_before =
+                |time| time > point.time && self.first_change_after(point.revision, present).is_some_and(|change| !change.is_after(time));
+            if !matches!(moment, Moment::Time(time) if recalled.is_last && has_changed_before(time)) {
+                return Ok(Recalled { point, state: recalled.state, charge: recalled.charge });
+            }
+            drop(recalled);
+            if std::mem::replace(&mut has_asked, true) || !self.source.upload(archive, moment).await {
+                return Err(RecallError::Unavailable(format!("cannot restore {moment} yet: changes after {point} are not archived")));
+            }
         }
-        Ok(Recalled { point: recalled.point, state: recalled.state, charge: recalled.charge })
     }
 
     fn first_change_after(&self, archived: Revision, state: &Snapshot) -> Option<Committed> {

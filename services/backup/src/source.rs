@@ -1,18 +1,21 @@
-//! A clone's wait for the last changes of its source.
+//! Asks a cluster for the upload of its last changes, and waits for it. A clone does that with its source.
 
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 use wheelhouse_apiserver::backup::RecallError;
 use wheelhouse_archive::{Archive, CUT_AFTER};
 use wheelhouse_base::{ClusterId, Moment, Point, Revision};
 use wheelhouse_client::ListOptions;
 use wheelhouse_fleet::effects::write_proof;
+use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
 use wheelhouse_kinds::fleet::{ControlPlaneReplica, GROUP, SYSTEM_NAMESPACE, VERSION};
 use wheelhouse_pki::ClusterBundle;
 
-use crate::Service;
 use crate::past::for_tenant;
+use crate::{Replica, Service};
 
 /// Between listings while a clone waits for its source's upload. The pauses grow with the wait.
 const UPLOAD_PAUSE: Duration = Duration::from_millis(100);
@@ -20,6 +23,28 @@ const MAX_UPLOAD_PAUSE: Duration = Duration::from_secs(5);
 
 /// How long a source whose archive has advanced may take for its next segment.
 const SEGMENT_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// A replica's own cluster as the source. After a restart, a replica finds a time only in the archive.
+pub(crate) struct Own {
+    /// Its client may hold the API server, which holds this.
+    service: Weak<Service>,
+    bundle: Arc<ClusterBundle>,
+    settings: watch::Receiver<ClusterSettings>,
+}
+
+impl Own {
+    pub fn new(service: &Arc<Service>, replica: &Replica) -> Self {
+        Self { service: Arc::downgrade(service), bundle: Arc::clone(&replica.bundle), settings: replica.settings.clone() }
+    }
+
+    /// Returns whether the archive now has `moment`. It asks only if changes wait longer than by default.
+    pub async fn upload(&self, archive: &Archive, moment: Moment) -> bool {
+        let waits_long =
+            |service: &Arc<Service>| service.timers().of_cluster(&self.bundle.cluster, &self.settings.borrow()).archive_upload() > CUT_AFTER;
+        let Some(service) = self.service.upgrade().filter(waits_long) else { return false };
+        Box::pin(await_upload(&service, archive, &self.bundle, moment)).await.is_ok()
+    }
+}
 
 /// Waits until the source has archived every write that it acknowledged before now, as far as `moment` needs them.
 pub async fn await_upload(service: &Service, archive: &Archive, source: &ClusterBundle, moment: Moment) -> Result<(), RecallError> {

@@ -70,7 +70,8 @@ groups:
           summary: "Host {{ $labels.instance }} keeps {{ $value }} replicas that are not assigned to it."
           runbook_url: file:///usr/share/doc/wheelhouse/docs/operator/alerts.md#wheelhousereplicaquarantined
       - alert: WheelhouseArchiveBehind
-        expr: topk(10, max by (cluster) (wheelhouse_archive_lag_seconds) > 60)
+        # A longer wait for uploads is no lag. Older hosts do not report theirs.
+        expr: topk(10, max by (cluster) (wheelhouse_archive_lag_seconds > 60 unless wheelhouse_archive_lag_seconds - wheelhouse_archive_wait_seconds <= 55))
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -166,11 +167,12 @@ groups:
           summary: "The CA of cluster {{ $labels.cluster }} expires within 90 days."
           runbook_url: file:///usr/share/doc/wheelhouse/docs/operator/alerts.md#wheelhouseclustercaexpiring
       - alert: WheelhouseAuditBehind
-        expr: topk(10, max by (cluster) (wheelhouse_audit_lag_seconds) > 60)
+        # A longer wait for uploads is no lag. Older hosts do not report theirs.
+        expr: topk(10, max by (cluster) (wheelhouse_audit_lag_seconds > 60 unless wheelhouse_audit_lag_seconds - wheelhouse_audit_wait_seconds <= 55))
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Audit events of cluster {{ $labels.cluster }} have waited over a minute for the bucket."
+          summary: "Audit events of cluster {{ $labels.cluster }} are about a minute or more late for the bucket."
           runbook_url: file:///usr/share/doc/wheelhouse/docs/operator/alerts.md#wheelhouseauditbehind
       - alert: WheelhouseAuditEventsLost
         expr: increase(wheelhouse_audit_events_lost_total[15m]) > 0 or (increase(wheelhouse_api_audit_events_lost_total[15m]) > 0)

@@ -12,11 +12,12 @@ use std::time::Duration;
 use async_trait::async_trait;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use wheelhouse_access::audit::{Entry, annotation};
-use wheelhouse_archive::{ArchiveError, Bucket};
+use wheelhouse_archive::{ArchiveError, Bucket, CUT_AFTER};
 use wheelhouse_audit_log::{Cause, Event, Keys, Lead, Leader, Log, LogId, Loss, NotLeader, Sequencer, Timing};
 use wheelhouse_backup::Replica;
+use wheelhouse_backup::flags::Timers;
 use wheelhouse_base::{Clock, HostName, ReplicaId, Term, Timestamp, rfc3339};
 use wheelhouse_kinds::fleet::{tenant_namespace, tenant_of_namespace};
 use wheelhouse_runtime::Tasks;
@@ -57,6 +58,8 @@ pub(crate) struct Leading {
     pub(super) repair: tokio::sync::Mutex<Option<Box<Repair>>>,
     pub(super) repair_due: Notify,
     pub(super) survey_due: Notify,
+    /// When the last upload for a reader began. Held during that upload.
+    read_upload: tokio::sync::Mutex<Option<Instant>>,
     /// Writes that an older build took since the last survey.
     pub(super) anonymous_writes: AtomicU64,
 }
@@ -134,6 +137,7 @@ impl Leading {
             repair: Default::default(),
             repair_due: Notify::new(),
             survey_due: Notify::new(),
+            read_upload: Default::default(),
             anonymous_writes: AtomicU64::new(0),
         });
         *leading.roster.lock() = leading.members();
@@ -201,6 +205,19 @@ impl Leading {
         self.sequencer(owner).append(entries.iter().map(event).collect()).await
     }
 
+    /// Stores the events that wait, for a reader. Readers cause no more uploads than the default wait would.
+    pub(super) async fn upload_for_reader(&self) {
+        let mut last = self.read_upload.lock().await;
+        if last.is_none_or(|last| last.elapsed() >= CUT_AFTER) {
+            *last = Some(Instant::now());
+            let _ = self.sequencer(&Owner::Cluster).flush().await;
+        }
+    }
+
+    pub(super) fn timers(&self) -> Timers {
+        self.replica.timers(&self.host.service)
+    }
+
     pub(super) fn is_current(&self) -> bool {
         let now = *self.replica.store.leadership().borrow();
         now.here && now.term == self.term && !self.host.is_off()
@@ -224,8 +241,7 @@ impl Leading {
         let create = || {
             let clock = Arc::clone(&self.host.service.clock);
             let leader = Arc::new(LogLeader { leading: self.this.clone(), clock: Arc::clone(&clock), owner: owner.clone() });
-            let timing = Timing { cut_after: self.host.timers().audit_upload(), ..Timing::default() };
-            Sequencer::new(self.log_of(owner), leader, clock, timing, self.tasks.clone())
+            Sequencer::new(self.log_of(owner), leader, clock, Timing::default(), self.tasks.clone())
         };
         self.sequencers.lock().entry(owner.clone()).or_insert_with(create).clone()
     }
@@ -320,6 +336,10 @@ impl Leader for LogLeader {
 
     async fn copied_at(&self) -> Option<Timestamp> {
         self.leading.upgrade()?.members_copied_at().await
+    }
+
+    fn cut_after(&self) -> Option<Duration> {
+        Some(self.leading.upgrade()?.timers().audit_upload())
     }
 
     async fn describe(&self, loss: &Loss) -> Vec<Event> {

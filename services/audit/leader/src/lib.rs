@@ -54,8 +54,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::watch;
-use wheelhouse_backup::flags::Timers;
-use wheelhouse_backup::{Backups, Replica, Service};
+use wheelhouse_backup::{Replica, Service};
 use wheelhouse_base::{ClusterId, Term, Timestamp};
 use wheelhouse_kinds::fleet::{AuditPolicy, Destinations};
 use wheelhouse_runtime::egress::Egress;
@@ -175,10 +174,6 @@ impl HostAudit {
     fn now(&self) -> Timestamp {
         self.service.clock.now()
     }
-
-    fn timers(&self) -> Timers {
-        self.service.backups.as_ref().map(Backups::timers).unwrap_or_default()
-    }
 }
 
 impl ReplicaAudit {
@@ -234,6 +229,10 @@ impl ReplicaAudit {
         })
     }
 
+    fn upload_wait(&self) -> Duration {
+        self.replica.timers(&self.host.service).audit_upload()
+    }
+
     /// `None` unless this replica leads and the host has an archive.
     fn leading(&self) -> Option<Arc<Leading>> {
         let leading = self.leading.lock().upgrade();
@@ -248,6 +247,8 @@ impl ReplicaAudit {
         let labels = [("cluster", self.replica.id.cluster.as_str())];
         let lag = oldest.map_or(0.0, |since| self.host.now().since(since).as_secs_f64());
         metrics.gauge("wheelhouse_audit_lag_seconds", "Age of this replica's oldest audit event that is not in the bucket.", &labels).set(lag);
+        let wait = self.upload_wait().as_secs_f64();
+        metrics.gauge("wheelhouse_audit_wait_seconds", "How long an audit event may wait for its upload.", &labels).set(wait);
         let bytes: u64 = statuses.iter().map(|status| status.bytes).sum();
         metrics.gauge("wheelhouse_audit_spool_bytes", "Audit events that wait on this replica's disk.", &labels).set(bytes as f64);
         let lost = metrics.counter("wheelhouse_audit_events_lost_total", "Audit events that found the spool full or its disk failing.", &labels);

@@ -3,6 +3,7 @@
 //! | Path | From, to | Body | Answer |
 //! |---|---|---|---|
 //! | `/audit/batch` | a spool, the leader | the log's name, a line feed, the batch | the sequencer's |
+//! | `/audit/batch` | a reader, the leader | empty, which older builds refuse | empty, once the waiting events are stored |
 //! | `/audit/replica` | the leader, a replica's host | the replica's id | a [`Presence`] |
 //! | `/audit/emptied` | a replica that leaves, the leader | the replica's id | empty, once it is noted |
 //! | `/audit/head` | a new leader, a member's host | the log's id | the last sequence stored there |
@@ -41,6 +42,9 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a replica without clients tries to empty its spool before it answers.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 const PRESENCE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// How long a read waits for the upload that it has asked for.
+const UPLOAD_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A dead member delays a new leader's first segment by this much.
 const HEAD_TIMEOUT: Duration = Duration::from_secs(1);
@@ -101,6 +105,11 @@ impl Route {
         self.call(EMPTIED, replica.to_string().into()).await.map(drop)
     }
 
+    /// Asks the leader to store the events that wait. After a failure, the reader gets what the bucket has.
+    pub async fn ask_for_upload(&self) {
+        let _ = tokio::time::timeout(UPLOAD_TIMEOUT, self.call(BATCH, Bytes::new())).await;
+    }
+
     async fn call(&self, path: &'static str, body: Bytes) -> Result<Bytes, String> {
         let mut failure = "the cluster has no leader".to_owned();
         for host in self.candidates() {
@@ -152,6 +161,7 @@ impl HostAudit {
     pub fn answer<'a>(&'a self, replicas: &'a dyn Replicas, path: &'a str, call: Call) -> BoxFuture<'a, Result<Bytes, Refusal>> {
         Box::pin(async move {
             match path {
+                BATCH if call.body.is_empty() && !call.cluster.is_system() => upload_for_reader(replicas, &call).await,
                 BATCH => receive_batch(replicas, &call).await,
                 REPLICA => Ok(serde_json::to_vec(&own_presence(self, replicas, &call.cluster, replica_id(&call)?).await).unwrap_or_default().into()),
                 EMPTIED => note_emptied(replicas, &call).await,
@@ -173,6 +183,11 @@ async fn receive_batch(replicas: &dyn Replicas, call: &Call) -> Result<Bytes, Re
     // The sequencer would drop the batch without an error, and the spool would send it again and again.
     leading.claim_bucket().await.map_err(|error| Refusal::new(StatusCode::SERVICE_UNAVAILABLE, error))?;
     leading.sequencer(&owner).receive(call.body.slice(end + 1..)).map_err(|error| Refusal::new(StatusCode::BAD_REQUEST, error))
+}
+
+async fn upload_for_reader(replicas: &dyn Replicas, call: &Call) -> Result<Bytes, Refusal> {
+    let uploaded = tokio::time::timeout(UPLOAD_TIMEOUT, leading(replicas, call)?.upload_for_reader()).await;
+    uploaded.map(|()| Bytes::new()).map_err(|_| Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "the upload is late"))
 }
 
 async fn note_emptied(replicas: &dyn Replicas, call: &Call) -> Result<Bytes, Refusal> {

@@ -38,7 +38,8 @@ const UPLOAD_TIMEOUT: Duration = Duration::from_secs(10);
 /// About 40 MB, reached only while the bucket is away. Further receipts wait in the store and its archive.
 const MAX_OPEN_WRITES: usize = 100_000;
 
-/// The checkpoint is saved this long after writes were verified, or once a next leader would read this many events or revisions again.
+/// The checkpoint is saved this long after writes were verified, and at most with every second upload of events. It is also saved once a next
+/// leader would read this many events or revisions again.
 const SAVE_AFTER: Duration = Duration::from_secs(10);
 const SAVE_AFTER_EVENTS: u64 = 10_000;
 const SAVE_AFTER_REVISIONS: Revision = 100_000;
@@ -245,10 +246,10 @@ impl Repair {
     /// Writes that have waited since this time are overdue.
     fn due(&self, leading: &Leading, occasion: Occasion) -> Timestamp {
         let now = leading.host.now();
-        let usual = leading.host.timers().audit_repair();
+        let usual = leading.timers().audit_repair();
         let grace = match occasion {
             Occasion::Stop => Duration::ZERO,
-            _ if now.since(self.troubled) < usual => MAX_GRACE,
+            _ if now.since(self.troubled) < usual => MAX_GRACE.max(usual),
             _ => usual,
         };
         Timestamp::from_micros(now.as_micros() - grace.as_micros() as i64)
@@ -256,7 +257,8 @@ impl Repair {
 
     async fn save(&mut self, leading: &Leading, occasion: Occasion) -> anyhow::Result<()> {
         let (verified, saved) = (self.list.verified(), self.saved.unwrap_or_default());
-        let is_due = self.saved.is_none() || occasion == Occasion::Stop || self.unsaved.is_some_and(|(_, since)| since.elapsed() >= SAVE_AFTER);
+        let save_after = SAVE_AFTER.max(2 * leading.timers().audit_upload());
+        let is_due = self.saved.is_none() || occasion == Occasion::Stop || self.unsaved.is_some_and(|(_, since)| since.elapsed() >= save_after);
         if !is_due && verified.sequence < saved.sequence + SAVE_AFTER_EVENTS && verified.revision < saved.revision + SAVE_AFTER_REVISIONS {
             return Ok(());
         }

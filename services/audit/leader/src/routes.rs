@@ -16,6 +16,7 @@ use http::{HeaderValue, Method, Response, StatusCode};
 use http_body_util::BodyExt;
 use wheelhouse_access::audit::Entry;
 use wheelhouse_apiserver::audit::{HOST_PREFIX, HostRequest, HostRoutes};
+use wheelhouse_archive::CUT_AFTER;
 use wheelhouse_audit_log::{ACCOUNT_SPOOL_BYTES, Log};
 use wheelhouse_backup::Replica;
 use wheelhouse_base::Timestamp;
@@ -25,6 +26,7 @@ use wheelhouse_meta::Status;
 use wheelhouse_meta::gvk::GroupResource;
 use wheelhouse_meta::status::Reason;
 
+use crate::peers::Route;
 use crate::{HostAudit, Owner, ReplicaAudit, query};
 
 const MAX_APPEND_BYTES: usize = 1 << 20;
@@ -90,6 +92,9 @@ async fn read(audit: &ReplicaAudit, owner: &Owner, query: &str) -> Answer {
     let (Some(backups), Some(spools), false) = (&host.service.backups, &audit.spools, host.is_off()) else {
         return Err(host.no_logs());
     };
+    if audit.upload_wait() > CUT_AFTER {
+        Route::to_leader_of(host, replica).ask_for_upload().await;
+    }
     let log = Log::new(backups.bucket().clone(), owner.log(&replica.id.cluster), Arc::clone(&spools.keys)).charged_to(replica.server.cpu().clone());
     let mut response = Response::new(Bytes::from(audit.gates.of(owner).read(&log, &read).await?));
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));

@@ -54,6 +54,11 @@ pub trait Leader: Send + Sync + 'static {
         None
     }
 
+    /// Replaces [`Timing::cut_after`]. It is asked with each batch, and spools repeat theirs, so a shorter wait soon applies to waiting events.
+    fn cut_after(&self) -> Option<Duration> {
+        None
+    }
+
     /// The events that record a loss, or none to excuse it. It may be called again for the same loss.
     async fn describe(&self, loss: &Loss) -> Vec<Event>;
 
@@ -103,7 +108,9 @@ impl Sequencer {
     /// Answers a spool's batch, without waiting for the bucket.
     pub fn receive(&self, batch: Bytes) -> Result<Bytes, MalformedBatch> {
         let batch = Batch::decode(batch).ok_or(MalformedBatch)?;
-        Ok(self.update(|inbox| inbox.receive(batch, self.shared.timing, Instant::now())).encode())
+        let Shared { leader, timing, .. } = &*self.shared;
+        let timing = Timing { cut_after: leader.cut_after().unwrap_or(timing.cut_after), ..*timing };
+        Ok(self.update(|inbox| inbox.receive(batch, timing, Instant::now())).encode())
     }
 
     /// Stores events at once, with everything else that has arrived. It waits for as long as the bucket is away.

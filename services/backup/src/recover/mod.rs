@@ -132,7 +132,7 @@ async fn prepare(Recovery { location, bucket, key }: Recovery, host: FirstHost<'
     for line in stream::iter(lines).buffered(AT_ONCE).collect::<Vec<_>>().await {
         println!("{}", line?);
     }
-    println!("Later changes are lost. While the archive kept up, those were at most the last 10 s of writes.");
+    println!("Later changes are lost. While the archive kept up, those were at most the last 10 s of writes, or a longer upload wait plus 5 s.");
     if !is_rehearsal && host.endpoint != service.endpoint {
         eprintln!("warning: the service was at {}; kubeconfigs and nodes that use that address must be changed", service.endpoint);
     }

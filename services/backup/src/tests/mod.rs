@@ -1,6 +1,7 @@
 //! Restores, clones and last uploads, against a store and a bucket in memory.
 
 mod probing;
+mod upload_wait;
 pub mod world;
 
 use std::sync::Arc;

@@ -18,6 +18,7 @@ use wheelhouse_apiserver::{ApiServer, Catalogue, Config, Credentials, InProcess,
 use wheelhouse_archive::{Bucket, RecoveryKey};
 use wheelhouse_base::{Clock, ClusterId, HostName, ReplicaId, Revision, Term};
 use wheelhouse_client::{Client, Identity};
+use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
 use wheelhouse_kinds::fleet::control_plane_replica::{ClusterRef, ReplicaSpec};
 use wheelhouse_kinds::fleet::system_registry;
 use wheelhouse_kinds::registry::{Profile, Registry};
@@ -43,6 +44,7 @@ pub struct MemoryGroup {
     pub store: Arc<MemoryStore>,
     pub bundle: Arc<ClusterBundle>,
     pub members: Mutex<BTreeMap<ReplicaId, HostName>>,
+    settings: watch::Sender<ClusterSettings>,
     clock: Arc<dyn Clock>,
 }
 
@@ -94,7 +96,7 @@ impl MemoryGroup {
     }
 
     pub fn with_keys(bundle: Arc<ClusterBundle>, clock: Arc<dyn Clock>) -> Arc<Self> {
-        Arc::new(Self { store: Arc::default(), bundle, members: Mutex::default(), clock })
+        Arc::new(Self { store: Arc::default(), bundle, members: Mutex::default(), settings: watch::Sender::default(), clock })
     }
 
     /// The orders of the replica `id`, on the host of the same number.
@@ -108,7 +110,11 @@ impl MemoryGroup {
     pub fn join(self: &Arc<Self>, orders: watch::Sender<ReplicaSpec>) -> Arc<Replica> {
         let spec = orders.borrow().clone();
         self.members.lock().insert(spec.replica_id, spec.host);
-        Replica::new(self.store.clone(), self.clone(), self.server(), Arc::clone(&self.bundle), orders, watch::Sender::default().subscribe())
+        Replica::new(self.store.clone(), self.clone(), self.server(), Arc::clone(&self.bundle), orders, self.settings.subscribe())
+    }
+
+    pub fn set_upload_wait(&self, wait: &str) {
+        self.settings.send_replace(serde_json::from_value(serde_json::json!({"uploadWait": wait})).unwrap());
     }
 
     /// Holds an election, and returns the new term.

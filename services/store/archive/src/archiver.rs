@@ -48,7 +48,7 @@ const BASE_INTERVAL: Duration = Duration::from_secs(86_400);
 /// Each gap is an object, so further ones in a segment are merged with the last.
 const MAX_GAPS: usize = 16;
 
-/// A lag or a series of failures that is worth a condition.
+/// A lag or a series of failures that is worth a condition. A wait beyond [`CUT_AFTER`] does not count as lag.
 const BEHIND_AFTER: Duration = Duration::from_secs(30);
 const REPORTED_FAILURES: u32 = 4;
 
@@ -75,7 +75,7 @@ pub struct ArchiverParts {
 
 pub struct Archiver {
     parts: ArchiverParts,
-    cut_after: Duration,
+    cut_after: watch::Sender<Duration>,
     hold: Arc<Hold>,
     /// For the requests that the history waits for. Those of bases and merges may take long.
     timed: Archive,
@@ -155,7 +155,7 @@ impl Archiver {
             timed: timed::timed(&parts.archive, &hold),
             hold,
             parts,
-            cut_after: CUT_AFTER,
+            cut_after: watch::Sender::new(CUT_AFTER),
             log: Default::default(),
             basing: Default::default(),
             progress: Default::default(),
@@ -167,7 +167,13 @@ impl Archiver {
     /// Sets how long a change waits for others to share its upload.
     #[must_use]
     pub fn with_cut_after(self, cut_after: Duration) -> Self {
-        Self { cut_after, ..self }
+        self.set_cut_after(cut_after);
+        self
+    }
+
+    /// Changes that wait while it runs. If the new one is shorter, the changes that already wait are uploaded at once.
+    pub fn set_cut_after(&self, cut_after: Duration) {
+        self.cut_after.send_if_modified(|current| std::mem::replace(current, cut_after) != cut_after);
     }
 
     /// Runs until the store stops. Cancel-safe.
@@ -222,11 +228,12 @@ impl Archiver {
     /// Why the archive is behind, for the tenant. `None` while it keeps up.
     pub fn problem(&self) -> Option<String> {
         let (since, now) = (self.behind_since()?, self.parts.timeline.now());
+        let behind_after = BEHIND_AFTER + self.cut_after.borrow().saturating_sub(CUT_AFTER);
         let progress = self.progress.lock();
         let is_writing_base = progress.run.is_some_and(|run| run.base.missing_since().is_some());
         let cause = match progress.failures {
             0 if self.parts.archive.bucket.is_silent() => "the backup bucket does not answer",
-            0 if is_writing_base || now.since(progress.last_upload) < BEHIND_AFTER => "uploads are slow",
+            0 if is_writing_base || now.since(progress.last_upload) < behind_after => "uploads are slow",
             0 => "the backup bucket does not answer",
             _ => &progress.last_error,
         };
@@ -234,7 +241,7 @@ impl Archiver {
             let cause = if progress.failures > 0 || self.parts.archive.bucket.is_silent() { cause } else { "uploading it again" };
             return Some(format!("the latest backup is missing from the bucket: {cause}"));
         }
-        let is_behind = progress.failures >= REPORTED_FAILURES || now.since(since) >= BEHIND_AFTER;
+        let is_behind = progress.failures >= REPORTED_FAILURES || now.since(since) >= behind_after;
         is_behind.then(|| format!("changes since {} are not archived: {cause}", wheelhouse_base::rfc3339(Timestamp::from_secs(since.as_secs()))))
     }
 
@@ -249,9 +256,11 @@ impl Archiver {
         let ArchiverParts { store, timeline, urgency, .. } = &self.parts;
         // After a restore, the history since the cursor is gone, which makes a new run due at once.
         let archived = self.log.lock().await.cursor.map(|cursor| cursor.revision);
-        let mut pending = Pending::after(archived.unwrap_or_else(|| store.snapshot().revision()), self.cut_after);
-        // The previous leader may have left changes behind.
-        pending.due = Some(Instant::now() + self.cut_after);
+        let mut setting = self.cut_after.subscribe();
+        let cut_after = *setting.borrow();
+        let mut pending = Pending::after(archived.unwrap_or_else(|| store.snapshot().revision()), cut_after);
+        // The previous leader may have left changes behind, which have waited already.
+        pending.due = Some(Instant::now() + cut_after.min(CUT_AFTER));
         self.progress.lock().waiting_since.get_or_insert(timeline.now());
         loop {
             pending.scan(&store.snapshot(), *urgency, Instant::now());
@@ -261,7 +270,7 @@ impl Archiver {
             let wait = pending.due.map_or(FOR_EVER, |due| due.saturating_duration_since(Instant::now()));
             if wait.is_zero() {
                 match self.flush_log().await {
-                    Ok(archived) => pending = Pending::after(archived, self.cut_after),
+                    Ok(archived) => pending = Pending::after(archived, *setting.borrow()),
                     Err(error) => {
                         self.hold.failed();
                         self.back_off(&error).await;
@@ -273,6 +282,10 @@ impl Archiver {
                 biased;
                 () = self.hold.awaited.notified() => {
                     pending.due = Some(Instant::now());
+                    continue;
+                }
+                _ = setting.changed() => {
+                    pending.set_cut_after(*setting.borrow(), Instant::now());
                     continue;
                 }
                 waited = store.wait_for(pending.scanned + 1, wait) => waited.map(drop),

@@ -40,6 +40,13 @@ impl Pending {
         Self { scanned: archived, first_change: None, due: None, bytes: 0, cut_after }
     }
 
+    pub(crate) fn set_cut_after(&mut self, cut_after: Duration, now: Instant) {
+        if cut_after < self.cut_after && self.first_change.is_some() {
+            self.due = Some(now);
+        }
+        self.cut_after = cut_after;
+    }
+
     pub(crate) fn scan(&mut self, state: &Snapshot, urgency: fn(&Event) -> Urgency, now: Instant) {
         let Ok(batches) = state.history_since(self.scanned) else {
             self.note(self.scanned + 1, Urgency::Immediate, now);

@@ -8,6 +8,7 @@ mod moves;
 mod s3;
 mod stops;
 mod story;
+mod upload_wait;
 
 use std::path::Path;
 use std::process::Command;

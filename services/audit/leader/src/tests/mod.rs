@@ -11,6 +11,7 @@ mod repair;
 mod roster;
 mod slow_disk;
 mod upkeep;
+mod upload_wait;
 #[path = "../../../../backup/src/tests/world.rs"]
 #[expect(dead_code, reason = "the tests of backups use the rest")]
 mod world;

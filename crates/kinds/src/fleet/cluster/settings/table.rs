@@ -164,6 +164,17 @@ super::definition::declare! {
     };
 
     // It has no role, because only the operator changes it.
+    UPLOAD_WAIT: Option<Duration> = {
+        name: "uploadWait",
+        description: "How long changes and audit events wait for their upload, from 1s to 5m. With none, the hosts' flags apply.",
+        default: "none",
+        example: "1m",
+    } where |wait| match wait.map(|wait| wait.as_secs()) {
+        None | Some(1..=300) => Ok(()),
+        Some(_) => Err("must be from 1s to 5m, or none".to_owned()),
+    };
+
+    // It has no role, because only the operator changes it.
     VOLUME_BACKUP_QUOTA: Size = {
         name: "volumeBackupQuota",
         description: "How much the copies of the cluster's volumes may take in the bucket.",
