@@ -191,6 +191,16 @@ impl Operator {
         Ok(())
     }
 
+    /// Changes a setting of the cluster with this name.
+    pub async fn set(&self, cluster: &str, setting: &str, value: &str) -> Result<()> {
+        let all: Vec<Value> = self.client.api(FLEET.0, FLEET.1, "clusters", "").items(&ListOptions::default()).await?;
+        let namespace = all.iter().find(|found| found["metadata"]["name"] == cluster).and_then(|found| found["metadata"]["namespace"].as_str());
+        let clusters = self.client.api(FLEET.0, FLEET.1, "clusters", namespace.with_context(|| format!("there is no cluster {cluster}"))?);
+        let patch = json!({"metadata": {"annotations": {format!("settings.{}/{setting}", FLEET.0): value}}});
+        clusters.patch::<Value>(cluster, "", PatchKind::Merge, "", &patch).await?;
+        Ok(())
+    }
+
     /// The Cluster with this id. `None` while the system control plane does not answer.
     pub async fn cluster(&self, id: &str) -> Option<Value> {
         let list: Value = self.client.api(FLEET.0, FLEET.1, "clusters", "").list(&ListOptions::default()).await.ok()?;

@@ -57,14 +57,14 @@ async fn create(client: &Client, namespace: &str, number: u64, value: String) ->
     Ok(())
 }
 
-fn random_text(length: usize) -> String {
+pub fn random_text(length: usize) -> String {
     let mut bytes = vec![0; length / 4 * 3];
     rand::rng().fill_bytes(&mut bytes);
     STANDARD.encode(bytes)
 }
 
 /// The values of a metric on all hosts, of the series whose labels contain `label`.
-fn series(service: &Service, name: &str, label: &str) -> Vec<f64> {
+pub fn series(service: &Service, name: &str, label: &str) -> Vec<f64> {
     let pages = tokio::task::block_in_place(|| HOSTS.map(|host| service.metrics(host)).concat());
     pages.lines().filter(|line| line.starts_with(name) && line.contains(label)).filter_map(|line| line.rsplit(' ').next()?.parse().ok()).collect()
 }

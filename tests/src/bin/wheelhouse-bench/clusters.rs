@@ -1,6 +1,6 @@
 //! Making clusters, and what they cost while nothing happens in them.
 
-mod definitions;
+pub mod definitions;
 mod mixed;
 mod unloaded;
 

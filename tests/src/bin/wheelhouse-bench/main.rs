@@ -5,6 +5,10 @@
 //!   clusters   a service of its own: making clusters, memory and processor time while they idle
 //!   api        a service of its own: one cluster beside Kubernetes, row by row; then its leader's host killed and stopped
 //!   grid       a service of its own: every sort of request beside Kubernetes and the floor, worst first
+//!   operators  ten cells of the grid: applies, custom resources, selectors and tables
+//!   in_use     a service of its own: memory and processor time of clusters with operators' definitions and leases
+//!   typical    the same for 50 clusters with nodes, pods, Helm releases, watches and a full history
+//!   uploads    three services of its own: the bucket's bill for a write every two seconds
 //!   life       a service for each run: nodes join, pods start, roll and are deleted, up to 5,000 nodes and 150,000 pods
 //!   elections  a service of its own, twice: leader changes and a neighbour's writes while tenants apply large definitions
 //!   endpoint   three machines behind keepalived and HAProxy: the gap in writes when one restarts, is cut off or dies
@@ -46,6 +50,7 @@ mod grid;
 mod hollow;
 mod identity;
 mod idle;
+mod in_use;
 mod inside;
 mod life;
 mod load;
@@ -59,6 +64,7 @@ mod servers;
 mod store;
 mod terraform;
 mod upgrade;
+mod uploads;
 mod upstream;
 mod visibility;
 mod volumes;
@@ -70,10 +76,14 @@ use tokio::runtime::Runtime;
 
 type Part = fn(&Runtime) -> Result<()>;
 
-const PARTS: [(&str, Part); 20] = [
+const PARTS: [(&str, Part); 24] = [
     ("clusters", clusters::run),
     ("api", api::run),
     ("grid", grid::run),
+    ("operators", grid::run_operators),
+    ("in_use", in_use::run),
+    ("typical", in_use::run_typical),
+    ("uploads", uploads::run),
     ("life", life::run),
     ("elections", elections::run),
     ("endpoint", endpoint::run),
@@ -94,7 +104,7 @@ const PARTS: [(&str, Part); 20] = [
 ];
 
 /// Each would take a plain `make bench` past half an hour.
-const ONLY_BY_NAME: [&str; 5] = ["backup", "grid", "life", "visibility", "volumes"];
+const ONLY_BY_NAME: [&str; 9] = ["backup", "grid", "in_use", "life", "operators", "typical", "uploads", "visibility", "volumes"];
 
 fn main() -> ExitCode {
     // A thousand nodes are a thousand connections, here and in the servers, which get their limits from this process.

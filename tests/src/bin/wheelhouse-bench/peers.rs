@@ -73,7 +73,7 @@ impl Kubernetes {
 /// Implements `--require-peers`: fails unless the part has all its peers.
 pub fn require(part: &str) -> Result<()> {
     let variable = match part {
-        "api" | "life" => return require_kubernetes(),
+        "api" | "life" | "operators" => return require_kubernetes(),
         "grid" => require_kubernetes().map(|()| OPERATORS)?,
         "store" => ETCD,
         "nodes" => STOCK_NODE,

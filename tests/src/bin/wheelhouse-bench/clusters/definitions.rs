@@ -33,7 +33,7 @@ const UNLOAD_AFTER_SECONDS: u64 = 60;
 const ESTABLISHED_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub fn run(runtime: &Runtime) -> Result<()> {
-    let definitions = read()?;
+    let definitions = of_files()?.map_or_else(|| items(crate::elections::definitions::list(GENERATED)), |files| files.concat());
     if definitions.is_empty() {
         return Ok(());
     }
@@ -70,17 +70,18 @@ pub fn run(runtime: &Runtime) -> Result<()> {
     })
 }
 
-fn read() -> Result<Vec<Value>> {
+/// The definitions of each file that the environment names.
+pub fn of_files() -> Result<Option<Vec<Vec<Value>>>> {
     let parse = |path: &str| serde_json::from_slice(&std::fs::read(path).with_context(|| format!("reading {path}"))?).context("parsing definitions");
-    let lists: Vec<Value> = match std::env::var(FILES_VARIABLE) {
-        Ok(files) => files.split_terminator(',').map(parse).collect::<Result<_>>()?,
-        Err(_) => vec![crate::elections::definitions::list(GENERATED)],
-    };
-    Ok(lists.iter().filter_map(|list| list["items"].as_array()).flatten().cloned().collect())
+    std::env::var(FILES_VARIABLE).ok().map(|files| files.split_terminator(',').map(|path| parse(path).map(items)).collect()).transpose()
+}
+
+pub fn items(mut list: Value) -> Vec<Value> {
+    list.get_mut("items").and_then(Value::as_array_mut).map(std::mem::take).unwrap_or_default()
 }
 
 /// Applies the definitions and waits until they are served.
-async fn install(client: &Client, definitions: &[Value]) -> Result<()> {
+pub async fn install(client: &Client, definitions: &[Value]) -> Result<()> {
     let api = client.api("apiextensions.k8s.io", "v1", "customresourcedefinitions", "");
     for definition in definitions {
         api.patch::<Value>(text(&definition["metadata"]["name"]), "", PatchKind::Apply, "bench", definition).await?;
@@ -96,7 +97,7 @@ async fn install(client: &Client, definitions: &[Value]) -> Result<()> {
 }
 
 /// Makes a replica compile every schema and render its OpenAPI documents.
-async fn use_all(client: &Client, definitions: &[Value]) -> Result<()> {
+pub async fn use_all(client: &Client, definitions: &[Value]) -> Result<()> {
     let mut documents = std::collections::BTreeSet::from(["/apis".to_owned()]);
     for definition in definitions {
         list(client, definition).await?;
@@ -109,9 +110,14 @@ async fn use_all(client: &Client, definitions: &[Value]) -> Result<()> {
 }
 
 async fn list(client: &Client, definition: &Value) -> Result<()> {
-    let spec = &definition["spec"];
-    client.api(text(&spec["group"]), version(definition), text(&spec["names"]["plural"]), "").list::<Value>(&ListOptions::default()).await?;
+    let [group, version, plural] = kind_of(definition);
+    client.api(group, version, plural, "").list::<Value>(&ListOptions::default()).await?;
     Ok(())
+}
+
+/// The group, version and plural.
+pub fn kind_of(definition: &Value) -> [&str; 3] {
+    [text(&definition["spec"]["group"]), version(definition), text(&definition["spec"]["names"]["plural"])]
 }
 
 /// The storage version, which needs no conversion webhook.

@@ -1,4 +1,4 @@
-//! Part `grid`: the CPU time of each sort of request, on Wheelhouse, Kubernetes and the floor.
+//! Part `grid`: the CPU time of each sort of request, on Wheelhouse, Kubernetes and the floor. Part `operators` takes ten of its cells.
 //!
 //! The servers are those of part `api`, and `tests/load/grid_cells.go` lists the cells.
 
@@ -32,6 +32,19 @@ const FLOOR_CPU: Duration = Duration::from_millis(200);
 /// The cell whose client is `tests/ecosystem/sync_load.py`.
 const ARGO_CD: &str = "argo_cd";
 const APPLICATIONS: f64 = 50.0;
+/// What operators, GitOps tools and people send most.
+const OPERATORS_CELLS: [&str; 10] = [
+    "apply_new/deployment/json",
+    "apply_unchanged/deployment/json",
+    "apply_new/custom/json",
+    "apply_changed/custom/json",
+    "merge_patch_status/custom/json",
+    "create/custom/json",
+    "list_unrepeated/custom/json",
+    "list_label/custom/json",
+    "list/custom/metadata_json",
+    "list/deployment/table",
+];
 
 /// One side's servers, and the client that loads them.
 struct Side {
@@ -49,6 +62,14 @@ struct Grid {
 }
 
 pub fn run(runtime: &Runtime) -> Result<()> {
+    measure(runtime, "grid", &std::env::var(CELLS).unwrap_or_default())
+}
+
+pub fn run_operators(runtime: &Runtime) -> Result<()> {
+    measure(runtime, "operators", &format!("^({})$", OPERATORS_CELLS.join("|")))
+}
+
+fn measure(runtime: &Runtime, part: &str, cells: &str) -> Result<()> {
     let scale = scale()?;
     let programs = Kubernetes::find()?;
     let floor = Floor::start()?;
@@ -58,7 +79,7 @@ pub fn run(runtime: &Runtime) -> Result<()> {
     let account = Account::sign_up(&service, "bench")?;
     runtime.block_on(account.create(CLUSTER))?;
 
-    let flags = ["-time=100ms".to_owned(), format!("-scale={scale}"), format!("-cells={}", std::env::var(CELLS).unwrap_or_default())];
+    let flags = ["-time=100ms".to_owned(), format!("-scale={scale}"), format!("-cells={cells}")];
     let our_flags = [flags.as_slice(), &[floor.flag(&service)?, format!("-webhook={webhook}")]].concat();
     let ours = Side::start("Wheelhouse", &[account.kubectl(CLUSTER).path().to_owned()], &our_flags, service.processes())?;
     // The cell comes last, so it would fail after a quarter of an hour.
@@ -85,7 +106,7 @@ pub fn run(runtime: &Runtime) -> Result<()> {
         }
         measured.push((cell, costs));
     }
-    report::print(measured, &programs)
+    report::print(part, measured, &programs)
 }
 
 /// A write also costs what the controllers do about it, so both sides have theirs.

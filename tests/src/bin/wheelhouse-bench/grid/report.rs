@@ -21,11 +21,11 @@ impl Costs {
 }
 
 /// Fails if a cell is invalid.
-pub fn print(mut cells: Vec<(String, Result<Costs>)>, peer: &Result<Kubernetes, Missing>) -> Result<()> {
+pub fn print(part: &str, mut cells: Vec<(String, Result<Costs>)>, peer: &Result<Kubernetes, Missing>) -> Result<()> {
     let rank = |costs: &Result<Costs>| costs.as_ref().map_or(0.0, Costs::rank);
     cells.sort_by(|(_, one), (_, other)| rank(one).total_cmp(&rank(other)));
     for (cell, costs) in &cells {
-        let name = format!("grid/{cell}");
+        let name = format!("{part}/{cell}");
         match costs {
             Ok(costs) => figure(name, costs, peer).print(),
             Err(error) => println!("{}", json!({"name": name, "invalid": format!("{error:#}")})),
@@ -37,6 +37,12 @@ pub fn print(mut cells: Vec<(String, Result<Costs>)>, peer: &Result<Kubernetes, 
     }
     let invalid: Vec<_> = cells.iter().filter(|(_, costs)| costs.is_err()).map(|(cell, _)| cell.as_str()).collect();
     ensure!(invalid.is_empty(), "invalid cells: {}", invalid.join(", "));
+    let logarithms: Vec<_> =
+        cells.iter().filter_map(|(_, costs)| costs.as_ref().ok().and_then(|costs| Some((costs.peer? / costs.ours).ln()))).collect();
+    if !logarithms.is_empty() {
+        let mean = (logarithms.iter().sum::<f64>() / logarithms.len() as f64).exp();
+        Figure::new(format!("{part}_geometric_mean"), mean, "times less CPU time than Kubernetes").print();
+    }
     Ok(())
 }
 
