@@ -72,6 +72,22 @@ async fn a_refusal_tells_empty_labels_from_none() {
 }
 
 #[tokio::test]
+async fn a_dry_run_refuses_a_taken_node_port_and_counts_on_from_a_requested_one() {
+    let h = Harness::start().await;
+    let path = "/api/v1/namespaces/default/services";
+    let service = |name: &str, node_port: u16| {
+        json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": name},
+            "spec": {"type": "NodePort", "ports": [{"name": "a", "port": 80, "nodePort": node_port}, {"name": "b", "port": 81}]}})
+    };
+    let dry = h.post(&format!("{path}?dryRun=All"), &service("first", 30_010)).await;
+    assert_eq!(dry.body["spec"]["ports"][1]["nodePort"], 30_011, "{}", dry.body);
+
+    h.post(path, &service("first", 30_010)).await;
+    let refused = h.post(&format!("{path}?dryRun=All"), &service("second", 30_010)).await;
+    assert_eq!(refused.body["details"]["causes"][0]["message"], "Invalid value: 30010: provided port is already allocated", "{}", refused.body);
+}
+
+#[tokio::test]
 async fn ports_that_come_to_share_a_node_port_are_told_so() {
     let h = Harness::start().await;
     let path = "/api/v1/namespaces/default/services";

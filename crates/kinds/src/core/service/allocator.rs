@@ -22,8 +22,8 @@ use crate::typed;
 
 pub(super) const PORTS: &str = "/registry/ranges/servicenodeports/";
 
-/// The first node port that a dry run shows: one that nobody can have.
-const DRY_RUN_PORT: i64 = 32_769;
+/// The first node port that a dry run shows, unless the request names a new one. It is outside the default range.
+const DRY_RUN_PORT: i32 = 32_769;
 
 /// Random picks before the range is walked in order. A range that is half full needs two.
 const RANDOM_PICKS: u32 = 64;
@@ -274,11 +274,12 @@ impl Picker<'_> {
 
     fn claim_port(&mut self, port: i64, path: &Path<'_>, prefix: &str, errors: &mut ErrorList) {
         let key = format!("{PORTS}{port}");
-        if self.held.contains(&key) || self.cx.dry_run {
+        if self.held.contains(&key) {
             return;
         }
         let (first, last) = (self.cx.network.first_node_port, self.cx.network.last_node_port);
-        if !(i64::from(first)..=i64::from(last)).contains(&port) {
+        // Kubernetes does not check the range in a dry run.
+        if !self.cx.dry_run && !(i64::from(first)..=i64::from(last)).contains(&port) {
             let why = format!("{prefix}provided port is not in the valid range. The range of valid ports is {first}-{last}");
             errors.push(FieldError::invalid(path, json!(port), why));
         } else if self.is_free(&key) {
@@ -290,8 +291,11 @@ impl Picker<'_> {
 
     fn pick_port(&mut self, path: &Path<'_>, errors: &mut ErrorList) -> Option<i64> {
         if self.cx.dry_run {
-            let port = (DRY_RUN_PORT..).find(|port| self.taken.insert(format!("{PORTS}{port}")));
-            return port;
+            // As in Kubernetes, a dry run counts on from the request's highest new port.
+            let highest = self.taken.iter().filter_map(|key| key.strip_prefix(PORTS)?.parse::<i32>().ok()).max();
+            let port = highest.map_or(DRY_RUN_PORT, |port| port.wrapping_add(1));
+            self.taken.insert(format!("{PORTS}{port}"));
+            return Some(port.into());
         }
         let first = u32::from(self.cx.network.first_node_port);
         let (count, reserved) = (self.cx.network.ports(), self.cx.network.reserved_ports());
