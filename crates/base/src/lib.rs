@@ -5,6 +5,7 @@
 mod backoff;
 pub mod cidr;
 mod clock;
+mod compressed;
 pub mod fnv;
 mod ids;
 pub mod limits;
@@ -15,5 +16,6 @@ pub mod tunnel;
 
 pub use backoff::Backoff;
 pub use clock::{Clock, ManualClock, SystemClock, Timestamp};
+pub use compressed::Compressed;
 pub use ids::{ClusterId, HostName, InvalidId, ReplicaId, Revision, Term};
 pub use moment::{InvalidMoment, Moment, Point, Span, rfc3339};

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::entry::Entry;
 use crate::event::{Event, EventKind, KeyValue};
 use crate::memory::{MemoryUse, event_bytes, record_bytes};
 use crate::snapshot::Snapshot;
@@ -26,7 +27,8 @@ fn ensure(holds: bool, what: impl FnOnce() -> String) -> Result<(), String> {
 }
 
 fn check_records(root: &Snapshot) -> Result<(), String> {
-    for (key, kv) in &root.live {
+    for (key, entry) in &root.live {
+        let kv = entry.load();
         ensure(*key == kv.key, || format!("{key:?} holds the record of {:?}", kv.key))?;
         let ordered = FIRST_REVISION < kv.create_revision && kv.create_revision <= kv.mod_revision && kv.mod_revision <= root.revision;
         ensure(ordered && kv.version >= 1, || format!("counters of {kv:?} at revision {}", root.revision))?;
@@ -36,7 +38,7 @@ fn check_records(root: &Snapshot) -> Result<(), String> {
 }
 
 fn check_leases(root: &Snapshot) -> Result<(), String> {
-    let attached: BTreeSet<_> = root.live.values().filter(|kv| kv.lease != 0).map(|kv| (kv.lease, kv.key.clone())).collect();
+    let attached: BTreeSet<_> = root.live.values().map(Entry::head).filter(|kv| kv.lease != 0).map(|kv| (kv.lease, kv.key.clone())).collect();
     let held: BTreeSet<_> = root.leases.iter().flat_map(|(id, lease)| lease.keys.iter().map(|key| (*id, key.clone()))).collect();
     let marks: BTreeSet<_> = root.leases.values().map(|lease| lease.renewals).collect();
     let told_apart = marks.len() == root.leases.len() && marks.last().is_none_or(|last| *last <= root.lease_clock);
@@ -52,10 +54,10 @@ fn check_history(root: &Snapshot) -> Result<(), String> {
         ensure(batch.revision == next, || format!("batch {} where {next} belongs", batch.revision))?;
         ensure(!batch.events.is_empty(), || format!("batch {next} is empty"))?;
         for event in batch.events.iter().rev() {
-            let after = then.remove(&event.kv.key);
+            let after = then.remove(&event.kv.key).map(|entry| entry.load());
             ensure(event_fits(event, after.as_deref(), next), || format!("{event:?} leads to {after:?} at revision {next}"))?;
             if let Some(prev) = &event.prev {
-                then.insert(prev.key.clone(), prev.clone());
+                then.insert(prev.key.clone(), prev.clone().into());
             }
         }
         next -= 1;
@@ -80,7 +82,7 @@ fn event_fits(event: &Event, after: Option<&KeyValue>, revision: u64) -> bool {
 }
 
 fn check_memory(root: &Snapshot) -> Result<(), String> {
-    let live = root.live.values().map(|kv| record_bytes(kv)).sum();
+    let live = root.live.values().map(|entry| record_bytes(&entry.load())).sum();
     let history = root.history.between(0, u64::MAX).flat_map(|batch| &batch.events).map(event_bytes).sum();
     let counted = MemoryUse { live, history };
     ensure(counted == root.memory, || format!("counted {counted:?}, kept {:?}", root.memory))

@@ -15,6 +15,7 @@ pub mod command;
 pub mod event;
 
 mod check;
+mod entry;
 mod footprint;
 mod history;
 mod lease;
@@ -34,6 +35,7 @@ pub use command::{
     Command, Compare, CompareTarget, Comparison, DeleteRange, Fence, KeyRange, Op, OpOutcome, Outcome, Put, Range, Refusal, SortOrder, SortTarget,
     Txn, TxnOutcome, prefix_end,
 };
+pub use entry::{Entry, HeldValue};
 pub use event::{Batch, Event, EventKind, KeyValue};
 pub use footprint::Footprint;
 pub use history::Packing;

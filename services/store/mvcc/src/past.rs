@@ -7,13 +7,13 @@ use bytes::Bytes;
 use imbl::OrdMap;
 use wheelhouse_base::Revision;
 
-use crate::event::KeyValue;
+use crate::entry::Entry;
 
 /// Roots kept per store. Each pins the tree nodes changed since (the records are in the history anyway); four let a few clients page
 /// through large lists at the same time.
 const KEPT: usize = 4;
 
-type Root = OrdMap<Bytes, Arc<KeyValue>>;
+type Root = OrdMap<Bytes, Entry>;
 
 /// Shared by all snapshots of one store. Most recently used last.
 #[derive(Clone, Debug, Default)]

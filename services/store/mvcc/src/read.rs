@@ -6,6 +6,7 @@ use std::sync::Arc;
 use wheelhouse_base::Revision;
 
 use crate::command::{Compare, CompareTarget, Comparison, OpOutcome, Range, Refusal, SortOrder, SortTarget};
+use crate::entry::Entry;
 use crate::event::KeyValue;
 use crate::snapshot::Snapshot;
 
@@ -21,17 +22,17 @@ impl Snapshot {
     /// Answers `range` from this root, whatever revision it names.
     pub(crate) fn read_here(&self, range: &Range) -> OpOutcome {
         if range.count_only {
-            return OpOutcome::Range { kvs: Vec::new(), more: false, count: self.records(&range.range).count() };
+            return OpOutcome::Range { kvs: Vec::new(), more: false, count: self.entries_in(&range.range).count() };
         }
         // etcd applies the limit before it sorts when only the target is given, and after when the order is.
         let filtered = has_filters(range);
         let cut_early = range.limit > 0 && range.sort_order == SortOrder::None && !filtered;
         let fetch = if cut_early { range.limit.saturating_add(1) } else { usize::MAX };
         let (mut kvs, mut count) = (Vec::new(), 0);
-        for kv in self.records(&range.range) {
+        for entry in self.entries_in(&range.range) {
             count += 1;
-            if kvs.len() < fetch && (!filtered || passes(range, kv)) {
-                kvs.push(kv.clone());
+            if kvs.len() < fetch && (!filtered || passes(range, entry.head())) {
+                kvs.push(entry.record().clone());
             }
         }
         sort(&mut kvs, range);
@@ -59,11 +60,11 @@ impl Snapshot {
     /// Whether every compare holds. One over a range holds if it does for every record; a range without records compares as all zeros.
     pub fn holds(&self, compares: &[Compare]) -> bool {
         compares.iter().all(|compare| {
-            let mut records = self.records(&compare.range).peekable();
+            let mut records = self.entries_in(&compare.range).peekable();
             if records.peek().is_none() {
                 return missing_holds(compare);
             }
-            records.all(|kv| record_holds(compare, kv))
+            records.all(|entry| record_holds(compare, entry))
         })
     }
 }
@@ -94,14 +95,15 @@ fn sort(kvs: &mut [Arc<KeyValue>], range: &Range) {
     }
 }
 
-fn record_holds(compare: &Compare, kv: &KeyValue) -> bool {
+fn record_holds(compare: &Compare, entry: &Entry) -> bool {
+    let kv = entry.head();
     decide(
         compare.comparison,
         match &compare.target {
             CompareTarget::Version(wanted) => kv.version.cmp(wanted),
             CompareTarget::CreateRevision(wanted) => kv.create_revision.cmp(wanted),
             CompareTarget::ModRevision(wanted) => kv.mod_revision.cmp(wanted),
-            CompareTarget::Value(wanted) => kv.value.cmp(wanted),
+            CompareTarget::Value(wanted) => entry.record().value.cmp(wanted),
             CompareTarget::Lease(wanted) => kv.lease.cmp(wanted),
         },
     )

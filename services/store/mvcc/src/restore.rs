@@ -56,9 +56,9 @@ fn add_record(root: &mut Snapshot, kv: KeyValue) -> Result<(), RestoreError> {
         Arc::make_mut(lease).keys.insert(kv.key.clone());
     }
     root.memory.live += record_bytes(&kv);
-    match root.live.insert(kv.key.clone(), Arc::new(kv)) {
+    match root.live.insert(kv.key.clone(), Arc::new(kv).into()) {
         None => Ok(()),
-        Some(double) => Err(RestoreError::DuplicateRecord(double.key.clone())),
+        Some(double) => Err(RestoreError::DuplicateRecord(double.key().clone())),
     }
 }
 
@@ -73,7 +73,7 @@ fn undo_history(root: &mut Snapshot, history: impl IntoIterator<Item = StoredBat
         oldest = stored.revision;
         let mut events = Vec::with_capacity(stored.events.len());
         for event in stored.events.into_iter().rev() {
-            let after = then.remove(&event.key);
+            let after = then.remove(&event.key).map(|entry| entry.load());
             let kv = match (event.kind, after) {
                 (EventKind::Put, Some(after)) if after.mod_revision == oldest => after,
                 (EventKind::Delete, None) => {
@@ -84,7 +84,7 @@ fn undo_history(root: &mut Snapshot, history: impl IntoIterator<Item = StoredBat
             };
             let prev = event.prev.map(Arc::new);
             if let Some(prev) = &prev {
-                then.insert(event.key, prev.clone());
+                then.insert(event.key, prev.clone().into());
             }
             events.push(Event { kind: event.kind, kv, prev });
         }

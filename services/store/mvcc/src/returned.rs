@@ -80,7 +80,7 @@ impl Snapshot {
         }
         for event in events.iter().rev() {
             match &event.prev {
-                Some(prev) => root.live.insert(prev.key.clone(), Arc::clone(prev)),
+                Some(prev) => root.live.insert(prev.key.clone(), Arc::clone(prev).into()),
                 None => root.live.remove(&event.kv.key),
             };
         }
@@ -118,10 +118,11 @@ impl Replay<'_> {
     /// Applies the next event, and returns the record that it replaced.
     fn repeat_event(&mut self) -> Option<Arc<KeyValue>> {
         let event = self.events.next()?;
-        match event.kind {
-            EventKind::Put => self.root.live.insert(event.kv.key.clone(), Arc::clone(&event.kv)),
+        let replaced = match event.kind {
+            EventKind::Put => self.root.live.insert(event.kv.key.clone(), Arc::clone(&event.kv).into()),
             EventKind::Delete => self.root.live.remove(&event.kv.key),
-        }
+        };
+        replaced.map(|entry| entry.load())
     }
 }
 

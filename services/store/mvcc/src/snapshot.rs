@@ -7,6 +7,7 @@ use imbl::OrdMap;
 use wheelhouse_base::Revision;
 
 use crate::command::{KeyRange, Refusal};
+use crate::entry::{Entry, HeldValue};
 use crate::event::{Batch, KeyValue};
 use crate::history::History;
 use crate::lease::Lease;
@@ -17,7 +18,7 @@ use crate::past::PastRoots;
 /// structure with every other snapshot of the store.
 #[derive(Clone, Debug, Default)]
 pub struct Snapshot {
-    pub(crate) live: OrdMap<Bytes, Arc<KeyValue>>,
+    pub(crate) live: OrdMap<Bytes, Entry>,
     pub(crate) history: History,
     pub(crate) leases: OrdMap<i64, Arc<Lease>>,
     /// Grants and renewals so far.
@@ -42,7 +43,18 @@ impl Snapshot {
     }
 
     pub fn get(&self, key: &[u8]) -> Option<&Arc<KeyValue>> {
+        self.live.get(key).map(Entry::record)
+    }
+
+    /// Like [`get`](Self::get), but decompresses nothing.
+    pub fn entry(&self, key: &[u8]) -> Option<&Entry> {
         self.live.get(key)
+    }
+
+    /// The value of `record` for a cache. If the record is current, the cache shares the store's compressed form of it.
+    pub fn hold(&self, record: &KeyValue) -> HeldValue {
+        let current = self.live.get(&record.key).filter(|entry| entry.mod_revision() == record.mod_revision);
+        current.map_or_else(|| record.value.clone().into(), Entry::hold)
     }
 
     /// How many records exist.
@@ -56,16 +68,26 @@ impl Snapshot {
 
     /// Records with `start <= key < end` in key order; `end == None` reads to the last key. Resume with the last key and a zero byte appended.
     pub fn range<'a>(&'a self, start: &[u8], end: Option<&[u8]>) -> impl DoubleEndedIterator<Item = &'a Arc<KeyValue>> + use<'a> {
+        self.entries(start, end).map(Entry::record)
+    }
+
+    /// Like [`range`](Self::range), but decompresses nothing.
+    pub fn entries<'a>(&'a self, start: &[u8], end: Option<&[u8]>) -> impl DoubleEndedIterator<Item = &'a Entry> + use<'a> {
         use std::ops::Bound::{Excluded, Included, Unbounded};
         // The tree's range must not begin after its end.
         let end = end.map_or(Unbounded, |end| Excluded(if end < start { start } else { end }));
-        self.live.range::<_, [u8]>((Included(start), end)).map(|(_, kv)| kv)
+        self.live.range::<_, [u8]>((Included(start), end)).map(|(_, entry)| entry)
     }
 
     /// Records in `range`, in key order.
     pub fn records<'a>(&'a self, range: &KeyRange) -> impl DoubleEndedIterator<Item = &'a Arc<KeyValue>> + use<'a> {
+        self.entries_in(range).map(Entry::record)
+    }
+
+    /// Like [`records`](Self::records), but decompresses nothing.
+    pub fn entries_in<'a>(&'a self, range: &KeyRange) -> impl DoubleEndedIterator<Item = &'a Entry> + use<'a> {
         let single = range.end.is_none().then(|| self.live.get(&range.start)).flatten();
-        let many = range.end.as_ref().map(|end| self.range(&range.start, (end != crate::command::TO_THE_LAST_KEY).then_some(end)));
+        let many = range.end.as_ref().map(|end| self.entries(&range.start, (end != crate::command::TO_THE_LAST_KEY).then_some(end)));
         single.into_iter().chain(many.into_iter().flatten())
     }
 
@@ -74,7 +96,7 @@ impl Snapshot {
         if start.is_empty() && end.is_none() {
             return self.live.len();
         }
-        self.range(start, end).count()
+        self.entries(start, end).count()
     }
 
     /// The store as it was at `revision`. Leases are not rewound.
@@ -95,7 +117,7 @@ impl Snapshot {
             self.past.nearest(revision).filter(|(from, _)| *from < self.revision).unwrap_or_else(|| (self.revision, self.live.clone()));
         for event in self.history.between(revision, from).rev().flat_map(|batch| batch.events.iter().rev()) {
             match &event.prev {
-                Some(prev) => live.insert(prev.key.clone(), prev.clone()),
+                Some(prev) => live.insert(prev.key.clone(), prev.clone().into()),
                 None => live.remove(&event.kv.key),
             };
         }

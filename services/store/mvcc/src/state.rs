@@ -6,6 +6,7 @@ use bytes::Bytes;
 use wheelhouse_base::{Revision, Term};
 
 use crate::command::{Command, KeyRange, Outcome, Refusal};
+use crate::entry::Entry;
 use crate::event::{Batch, Event, EventKind, KeyValue};
 use crate::lease::Lease;
 use crate::memory::{event_bytes, record_bytes};
@@ -152,7 +153,7 @@ impl<'s> Change<'s> {
 
     /// Writes a record and returns the one before. `value` and `lease` default to what the old record holds, which the caller has checked to exist.
     pub(crate) fn put(&mut self, key: &Bytes, value: Option<&Bytes>, lease: Option<i64>) -> Option<Arc<KeyValue>> {
-        let prev = self.root.live.get(key).cloned();
+        let prev = self.root.live.get(key).map(Entry::load);
         let old = prev.as_deref();
         let kv = Arc::new(KeyValue {
             // The first record's key serves all later ones.
@@ -169,7 +170,7 @@ impl<'s> Change<'s> {
             }
             self.attach(&kv);
         }
-        self.root.live.insert(kv.key.clone(), kv.clone());
+        self.root.live.insert(kv.key.clone(), kv.clone().into());
         self.root.memory.live += record_bytes(&kv);
         self.record(EventKind::Put, kv, prev.clone());
         prev
@@ -177,7 +178,7 @@ impl<'s> Change<'s> {
 
     /// Removes every record in `range` and returns them in key order.
     pub(crate) fn delete(&mut self, range: &KeyRange) -> Vec<Arc<KeyValue>> {
-        let doomed: Vec<_> = self.root.records(range).cloned().collect();
+        let doomed: Vec<_> = self.root.entries_in(range).map(Entry::load).collect();
         for prev in &doomed {
             self.detach(prev);
             self.root.live.remove(&prev.key);

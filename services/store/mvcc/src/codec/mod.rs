@@ -6,6 +6,7 @@
 
 mod batch;
 mod command;
+mod delta;
 mod header;
 mod pack;
 mod record;

@@ -1,4 +1,4 @@
-//! Compresses older history in memory.
+//! Compresses older history in memory, and the large records that it wrote.
 //!
 //! ```text
 //! batches --packing--> pack --a reader--> pack with its batches --the next packing--> pack
@@ -10,11 +10,13 @@
 
 use std::sync::{Arc, OnceLock};
 
+use bytes::Bytes;
 use wheelhouse_base::Revision;
 
 use super::{History, Stretch};
 use crate::codec::Pack;
-use crate::event::Batch;
+use crate::entry::{Entry, LARGE_BYTES};
+use crate::event::{Batch, KeyValue};
 use crate::memory::batch_bytes;
 use crate::past::StoreId;
 use crate::snapshot::Snapshot;
@@ -27,7 +29,10 @@ const MIN_BYTES: u64 = 128 << 10;
 const MAX_BYTES: u64 = 16 << 20;
 const MAX_BATCHES: usize = 2048;
 
-/// A change of a history's form, from [`Snapshot::plan_packing`] for [`State::pack`].
+/// A store with more live bytes compresses no further records. This bounds what one reader may have to decompress, and a start to compress.
+const MAX_COMPRESSING_STORE: u64 = 64 << 20;
+
+/// A change of a state's form, from [`Snapshot::plan_packing`] for [`State::pack`].
 #[derive(Debug)]
 pub struct Packing {
     store: StoreId,
@@ -35,6 +40,8 @@ pub struct Packing {
     from: Revision,
     through: Revision,
     packs: Vec<Arc<Pack>>,
+    /// The keys of compressed records whose readers are done.
+    idle: Vec<Bytes>,
 }
 
 /// A pack, and its batches once they have been read. All readers share them.
@@ -45,25 +52,68 @@ pub(super) struct Packed {
 }
 
 impl Snapshot {
-    /// Compresses the next batches up to `revision` into one pack, and finds the packs whose
-    /// readers are done. `None` if there is nothing to do.
+    /// Compresses the next batches up to `revision` into one pack, and some large records that the history does not hold whole.
+    /// Finds the packs and records whose readers are done. `None` if there is nothing to do.
     pub fn plan_packing(&self, revision: Revision) -> Option<Packing> {
         let from = self.history.packed_through;
         let batches = self.history.next_to_pack(revision);
         let through = batches.last().map_or(from, |batch| batch.revision);
         let done = self.history.packs().filter(|packed| packed.has_unused_batches()).map(|packed| packed.pack.clone());
-        let packs: Vec<_> = done.chain(Pack::of(&batches).map(Arc::new)).collect();
-        (through > from || !packs.is_empty()).then(|| Packing { store: self.past.store_id(), from, through, packs })
+        let packs: Vec<_> = done.chain(Pack::of(&batches, |record| self.share(record)).map(Arc::new)).collect();
+        let large: Vec<&Entry> = self.live.values().filter(|entry| entry.is_large()).collect();
+        let has_compressed = self.compress_some(&large);
+        let idle: Vec<Bytes> = large.into_iter().filter(|entry| entry.take_idle()).map(|entry| entry.key().clone()).collect();
+        let has_work = through > from || !packs.is_empty() || has_compressed || !idle.is_empty();
+        has_work.then(|| Packing { store: self.past.store_id(), from, through, packs, idle })
+    }
+
+    /// The entry of `record` that the live state or an earlier pack has, or else a new one. Compresses it, and returns the bytes that this saves.
+    fn share(&self, record: &Arc<KeyValue>) -> (Entry, usize) {
+        if record.value.len() < LARGE_BYTES {
+            return (record.clone().into(), 0);
+        }
+        let packed = self.history.pack_at(record.mod_revision).and_then(|pack| pack.last_of(&record.key));
+        let known = self.live.get(&record.key).into_iter().chain(packed).find(|entry| entry.mod_revision() == record.mod_revision);
+        let entry = known.map_or_else(|| record.clone().into(), Entry::unlent);
+        let saved = if self.memory.live <= MAX_COMPRESSING_STORE { record.value.len() - entry.compress() } else { 0 };
+        (entry, saved)
+    }
+
+    /// Compresses up to [`MAX_BYTES`] of the records that no pack has compressed, such as those older than the history. False if there are none.
+    fn compress_some(&self, large: &[&Entry]) -> bool {
+        if self.memory.live > MAX_COMPRESSING_STORE {
+            return false;
+        }
+        let is_whole_in_history = |entry: &Entry| matches!(self.history.stretches.get(&entry.mod_revision()), Some(Stretch::One(_)));
+        let mut bytes = 0;
+        for entry in large.iter().filter(|entry| entry.is_untried() && !is_whole_in_history(entry)) {
+            entry.compress();
+            bytes += entry.value_len() as u64;
+            if bytes >= MAX_BYTES {
+                break;
+            }
+        }
+        bytes > 0
     }
 }
 
 impl State {
     /// Carries out what still applies of `packing`.
     pub fn pack(&mut self, packing: Packing) {
-        let history = &mut self.root.history;
-        if packing.store == self.root.past.store_id() && packing.from == history.packed_through {
-            history.packed_through = packing.through;
-            packing.packs.into_iter().for_each(|pack| history.insert_pack(pack));
+        let Snapshot { history, live, past, .. } = &mut self.root;
+        if packing.store != past.store_id() || packing.from != history.packed_through {
+            return;
+        }
+        history.packed_through = packing.through;
+        packing.packs.into_iter().for_each(|pack| history.insert_pack(pack));
+        if !packing.idle.is_empty() {
+            // Past roots have the old loans.
+            past.drop_before(Revision::MAX);
+        }
+        for key in packing.idle {
+            if let Some(entry) = live.get_mut(&key) {
+                *entry = entry.unlent();
+            }
         }
     }
 
@@ -83,12 +133,20 @@ impl History {
         let mut bytes = 0;
         for batch in self.between(self.packed_through, upto).take(MAX_BATCHES) {
             batches.push(batch);
-            bytes += batch_bytes(batch);
+            let created = batch.events.iter().filter(|event| event.prev.is_none()).map(|event| event.kv.value.len());
+            bytes += batch_bytes(batch) + created.filter(|length| *length >= LARGE_BYTES).sum::<usize>() as u64;
             if bytes >= MAX_BYTES {
                 break;
             }
         }
         if bytes >= MIN_BYTES { batches } else { Vec::new() }
+    }
+
+    fn pack_at(&self, revision: Revision) -> Option<&Pack> {
+        match self.stretches.get_next(&revision)? {
+            (_, Stretch::Packed(packed)) if packed.pack.revisions.contains(&revision) => Some(&packed.pack),
+            _ => None,
+        }
     }
 
     fn packs(&self) -> impl Iterator<Item = &Arc<Packed>> {

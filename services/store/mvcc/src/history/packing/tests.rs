@@ -1,10 +1,11 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::{Command, Txn};
+use crate::{Command, KeyRange, Range, Txn};
 
 fn value(byte: u8) -> Vec<u8> {
-    vec![byte; 30_000]
+    // Versions share their middle, so that a pack has deltas of them.
+    [vec![byte; 5000 + usize::from(byte)], b"spec".repeat(5000), vec![byte; 5000 - usize::from(byte)]].concat()
 }
 
 /// Has the revisions 2 to 11.
@@ -62,10 +63,88 @@ fn the_plan_of_another_state_is_ignored() {
     assert_eq!(state.root().history.packs().count(), 0);
 }
 
+/// Has eight large records, which revisions 2 to 9 created.
+fn created() -> State {
+    let mut state = State::new();
+    for key in 0..8 {
+        state.apply(&Command::Txn { txn: Txn::default().put(vec![key], value(key)), fence: None }, 1);
+    }
+    state
+}
+
+/// Does not count as a read.
+fn watch_record(state: &State, key: u8) -> std::sync::Weak<KeyValue> {
+    Arc::downgrade(&state.root().entry(&[key]).unwrap().load())
+}
+
+#[test]
+fn a_large_record_is_freed_whether_its_batch_is_packed_or_compacted() {
+    for is_compacted in [false, true] {
+        let mut state = created();
+        let original = watch_record(&state, 1);
+        let held = state.root().hold(&original.upgrade().unwrap());
+        if is_compacted {
+            state.apply(&Command::Compact { revision: 9 }, 1);
+        }
+        state.pack(plan(&state).unwrap());
+        assert_eq!(original.strong_count(), 0, "a held value does not keep it");
+        assert_eq!(held.load(), value(1));
+        assert_eq!(state.root().get(&[1]).unwrap().value, value(1));
+    }
+}
+
+#[test]
+fn a_held_value_outlives_its_record() {
+    let mut state = created();
+    let held = state.root().hold(state.root().get(&[1]).unwrap());
+    state.apply(&Command::Txn { txn: Txn::default().put(vec![1], value(9)), fence: None }, 1);
+    state.apply(&Command::Txn { txn: Txn::default().delete(vec![1]), fence: None }, 1);
+    drop(state.packed());
+    assert_eq!(held.load(), value(1));
+}
+
+#[test]
+fn a_compressed_record_stays_inflated_while_it_is_read() {
+    let mut state = created().packed();
+    let inflated = Arc::downgrade(state.root().get(&[1]).unwrap());
+    state.root().keep();
+    for _ in 0..3 {
+        assert!(plan(&state).is_none());
+        assert!(Arc::ptr_eq(state.root().get(&[1]).unwrap(), &inflated.upgrade().unwrap()));
+    }
+    assert!(plan(&state).is_none());
+    state.pack(plan(&state).unwrap());
+    assert_eq!(inflated.strong_count(), 0);
+}
+
+#[test]
+fn counting_and_comparing_revisions_decompress_nothing() {
+    let mut state = created().packed();
+    assert_eq!(state.root().count(&[0], Some(&[4])), 4);
+    assert_eq!(state.root().entries(b"", None).map(Entry::value_len).sum::<usize>(), 8 * 30_000);
+    state.root().read(&Range { count_only: true, ..Range::of(KeyRange::key(vec![1])) }).unwrap();
+    state.apply(&Command::Txn { txn: Txn::default().if_mod_revision(vec![1], 3), fence: None }, 1);
+    assert!(plan(&state).is_none() && plan(&state).is_none(), "no record has a reader to wait for");
+}
+
+#[test]
+fn a_large_store_compresses_no_records() {
+    let mut state = created();
+    let filler = bytes::Bytes::from(vec![0; 1 << 20]);
+    for key in 0..MAX_COMPRESSING_STORE >> 20 {
+        state.apply(&Command::Txn { txn: Txn::default().put(format!("filler {key}"), filler.clone()), fence: None }, 1);
+    }
+    let original = watch_record(&state, 1);
+    let _state = state.packed();
+    assert!(original.strong_count() > 0);
+}
+
 fn assert_same_answers(packed: &Snapshot, plain: &Snapshot, revision: Revision) {
     let counters = |root: &Snapshot| (root.memory(), root.dropped_history, root.history_start(), root.history_len());
     assert_eq!(counters(packed), counters(plain));
     assert_eq!(packed.compaction_keeping(revision * 5000), plain.compaction_keeping(revision * 5000));
+
+    assert!(packed.range(b"", None).eq(plain.range(b"", None)));
 
     let history = |root: &Snapshot, after| root.history_since(after).map(|batches| batches.cloned().collect::<Vec<_>>());
     assert!(history(packed, revision) == history(plain, revision));
