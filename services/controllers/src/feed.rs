@@ -20,6 +20,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use bytes::Bytes;
 use k8s_openapi::api::core::v1::ResourceQuota;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -28,7 +29,7 @@ use wheelhouse_base::Revision;
 use wheelhouse_client::resources::Resources;
 use wheelhouse_kinds::view::{Key, ObjectChange, ObjectRef, Record, ResourceName, Sweeper, View};
 use wheelhouse_mvcc::command::prefix_end;
-use wheelhouse_mvcc::{EventKind, KeyRange, KeyValue, Snapshot};
+use wheelhouse_mvcc::{EventKind, HeldValue, KeyRange, KeyValue, Snapshot};
 use wheelhouse_runtime::cpu::{CpuShare, HEAVY_BYTES};
 use wheelhouse_store::{Changes, Store, WatchError};
 
@@ -153,7 +154,8 @@ impl Feed {
             if let Some(earlier) = self.start.take().and_then(|revision| snapshot.at(revision).ok()) {
                 snapshot = earlier;
             }
-            let slots = self.slots_for(snapshot.range(REGISTRY_PREFIX.as_bytes(), None).map(|kv| &**kv), HEAVY_SNAPSHOT_BYTES);
+            let slots = self
+                .slots_for(snapshot.entries(REGISTRY_PREFIX.as_bytes(), None).map(|entry| (entry.key(), entry.value_len())), HEAVY_SNAPSHOT_BYTES);
             match slots {
                 Some(cpu) => cpu.compute("feed", || self.load(&snapshot)).await,
                 None => self.load(&snapshot),
@@ -230,11 +232,11 @@ impl Feed {
 
     /// Puts in the objects from `start` to `end` that the view lacks or has at another revision.
     fn list(&mut self, snapshot: &Snapshot, start: &[u8], end: &[u8], changes: &mut Vec<ObjectChange>) {
-        for kv in snapshot.range(start, Some(end)) {
-            let Some((resource, key)) = parse_key(&self.resources, &kv.key) else { continue };
+        for entry in snapshot.entries(start, Some(end)) {
+            let Some((resource, key)) = parse_key(&self.resources, entry.key()) else { continue };
             let reference = ObjectRef { resource, key };
-            if self.view.find(&reference).is_none_or(|old| old.revision != kv.mod_revision)
-                && let Some(record) = decode(&self.resources, reference.clone(), kv)
+            if self.view.find(&reference).is_none_or(|old| old.revision != entry.mod_revision())
+                && let Some(record) = decode(&self.resources, reference.clone(), entry.record(), |kv| snapshot.hold(kv))
             {
                 changes.push(self.view.apply(reference, Some(record)));
             }
@@ -273,7 +275,7 @@ impl Feed {
                 Ok(batch) => batch,
                 Err(error) => return error,
             };
-            let slots = self.slots_for(batch.events.iter().map(|event| &*event.kv), HEAVY_BYTES);
+            let slots = self.slots_for(batch.events.iter().map(|event| (&event.kv.key, event.kv.value.len())), HEAVY_BYTES);
             match slots {
                 Some(cpu) => cpu.compute("feed", || self.apply(&batch)).await,
                 None => self.apply(&batch),
@@ -281,12 +283,12 @@ impl Feed {
         }
     }
 
-    /// The CPU slots, if `records` include a definition or add up to `limit` bytes.
-    fn slots_for<'a>(&self, mut records: impl Iterator<Item = &'a KeyValue>, limit: usize) -> Option<CpuShare> {
+    /// The CPU slots, if `records`, as keys and lengths, include a definition or add up to `limit` bytes.
+    fn slots_for<'a>(&self, mut records: impl Iterator<Item = (&'a Bytes, usize)>, limit: usize) -> Option<CpuShare> {
         let mut bytes = 0;
-        let is_heavy = records.any(|kv| {
-            bytes += kv.value.len();
-            bytes >= limit || kv.key.starts_with(DEFINITIONS_PREFIX.as_bytes())
+        let is_heavy = records.any(|(key, length)| {
+            bytes += length;
+            bytes >= limit || key.starts_with(DEFINITIONS_PREFIX.as_bytes())
         });
         self.cpu.as_ref().filter(|_| is_heavy).cloned()
     }
@@ -305,10 +307,11 @@ impl Feed {
                     }
                     None
                 }
-                EventKind::Put => match decode(&self.resources, ObjectRef { resource: resource.clone(), key: key.clone() }, &event.kv) {
-                    Some(record) => Some(record),
-                    None => continue,
-                },
+                EventKind::Put => {
+                    let reference = ObjectRef { resource: resource.clone(), key: key.clone() };
+                    let Some(record) = decode(&self.resources, reference, &event.kv, |kv| self.store.snapshot().hold(kv)) else { continue };
+                    Some(record)
+                }
             };
             changes.push(self.view.apply(ObjectRef { resource, key }, record));
         }
@@ -338,22 +341,26 @@ fn creation(record: Arc<Record>) -> ObjectChange {
 /// Takes out of `view` what `state` does not have.
 fn remove_deleted(view: &mut View, state: &Snapshot, mut changed: impl FnMut(ObjectChange)) {
     let all = view.resources().flat_map(|resource| view.records(resource, None)).map(|record| record.reference());
-    let gone: Vec<ObjectRef> = all.filter(|reference| state.get(store_key(reference).as_bytes()).is_none()).collect();
+    let gone: Vec<ObjectRef> = all.filter(|reference| state.entry(store_key(reference).as_bytes()).is_none()).collect();
     for reference in gone {
         changed(view.apply(reference, None));
     }
 }
 
 /// An object that does not decode is left out: one damaged object must not stop every controller of the cluster.
-fn decode(resources: &Resources, reference: ObjectRef, kv: &KeyValue) -> Option<Arc<Record>> {
+fn decode(resources: &Resources, reference: ObjectRef, kv: &KeyValue, hold: impl FnOnce(&KeyValue) -> HeldValue) -> Option<Arc<Record>> {
     let resource = &reference.resource;
     let place = resources.find(resource)?;
     let api_version = if resource.group.is_empty() { place.stored_version } else { format!("{}/{}", resource.group, place.stored_version) };
     let is_definition = *resource == DEFINITIONS;
     match Record::without_managed_fields(reference, api_version, place.kind, kv.mod_revision, kv.value.clone()) {
-        Ok(record) => {
+        Ok(mut record) => {
             if is_definition {
                 resources.define(&record.value());
+            }
+            if HeldValue::pays_for(kv) {
+                let value = hold(kv);
+                record = record.loading_body(move || value.load());
             }
             Some(Arc::new(record))
         }

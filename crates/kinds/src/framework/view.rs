@@ -131,11 +131,16 @@ pub struct Record {
     pub meta: ObjectMeta,
     pub revision: Revision,
     /// The object as JSON without its type header and resourceVersion: what follows `"metadata":{`.
-    body: Bytes,
+    body: Body,
     /// The bytes of `body` that readers do not see.
     hidden: Range<usize>,
     typed: Mutex<Decoded>,
     partial: OnceLock<Option<Arc<dyn Any + Send + Sync>>>,
+}
+
+enum Body {
+    Kept(Bytes),
+    Loaded(Box<dyn Fn() -> Bytes + Send + Sync>),
 }
 
 #[derive(Default)]
@@ -202,6 +207,12 @@ impl Record {
         Self::parse_around(reference, api_version.into(), kind.into(), revision, body, hidden)
     }
 
+    /// Lets go of the body, so that the store can compress it. `load` must return the same bytes.
+    #[must_use]
+    pub fn loading_body(self, load: impl Fn() -> Bytes + Send + Sync + 'static) -> Self {
+        Self { body: Body::Loaded(Box::new(load)), ..self }
+    }
+
     fn parse_around(
         ObjectRef { resource, key }: ObjectRef,
         api_version: Cow<'static, str>,
@@ -216,6 +227,7 @@ impl Record {
             Ok(mut meta) => {
                 meta.resource_version = Some(revision.to_string());
                 meta.owner_references.iter_mut().for_each(Vec::shrink_to_fit);
+                let body = Body::Kept(body);
                 Ok(Self { resource, key, api_version, kind, meta, revision, body, hidden, typed: Mutex::default(), partial: OnceLock::new() })
             }
             Err(source) => Err(RecordError { resource, key, revision, source }),
@@ -289,7 +301,11 @@ impl Record {
 
     /// The object's JSON with its type header, which k8s-openapi checks.
     fn text(&self) -> Vec<u8> {
-        let (before, after) = (&self.body[..self.hidden.start], &self.body[self.hidden.end..]);
+        let body = match &self.body {
+            Body::Kept(body) => Cow::Borrowed(body),
+            Body::Loaded(load) => Cow::Owned(load()),
+        };
+        let (before, after) = (&body[..self.hidden.start], &body[self.hidden.end..]);
         [br#"{"kind":""#, self.kind.as_bytes(), br#"","apiVersion":""#, self.api_version.as_bytes(), br#"","metadata":{"#, before, after].concat()
     }
 

@@ -57,7 +57,7 @@ pub(super) fn update(view: &mut View, since: Option<Revision>, state: &Snapshot,
         let Some((resource, key)) = parse_key(resources, stored_key) else { continue };
         let (reference, stored) = (ObjectRef { resource, key }, state.get(stored_key));
         if view.find(&reference).map(|record| record.revision) != stored.map(|stored| stored.mod_revision) {
-            let record = stored.and_then(|stored| decode(resources, reference.clone(), stored));
+            let record = stored.and_then(|stored| decode(resources, reference.clone(), stored, |kv| state.hold(kv)));
             changed(view.apply(reference, record));
         }
     }
