@@ -18,15 +18,15 @@ mod tests;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use serde_json::Value;
 use wheelhouse_kinds::apiextensions::customresource::version_order;
 use wheelhouse_kinds::apiextensions::names::Allowance;
 use wheelhouse_meta::Status;
-use wheelhouse_mvcc::KeyValue;
+use wheelhouse_mvcc::{HeldValue, KeyValue};
 use wheelhouse_objects::resource::{Resource, Route};
 use wheelhouse_objects::stored;
 use wheelhouse_schema::Minor;
+use wheelhouse_store::Store;
 
 use crate::discovery;
 use crate::discovery::Listed;
@@ -52,13 +52,13 @@ impl Derived for CustomResources {
 
     fn put(&mut self, key: &str, object: Option<Value>) {
         match object {
-            Some(object) => self.insert(key, stored::encode(&object)),
+            Some(object) => self.insert(key, stored::encode(&object).into()),
             None => self.delete(key),
         }
     }
 
-    fn put_record(&mut self, key: &str, record: &KeyValue) {
-        self.insert(key, record.value.clone());
+    fn put_record(&mut self, key: &str, record: &KeyValue, store: &dyn Store) {
+        self.insert(key, store.snapshot().hold(record));
     }
 
     fn delete(&mut self, key: &str) {
@@ -80,7 +80,7 @@ impl CustomResources {
         Self { minor, ..self.clone() }
     }
 
-    fn insert(&mut self, name: &str, value: Bytes) {
+    fn insert(&mut self, name: &str, value: HeldValue) {
         let stored = Stored::new(value, self.definitions.get(name).map(Arc::as_ref));
         Arc::make_mut(&mut self.definitions).insert(name.into(), Arc::new(stored));
     }

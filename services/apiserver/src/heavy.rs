@@ -92,7 +92,7 @@ pub async fn admission<F: Future>(server: &ApiServer, bindings_prefix: &[u8], ph
 
 fn has_any(snapshot: &Snapshot, prefix: &[u8]) -> bool {
     let end = prefix_end(prefix);
-    snapshot.range(prefix, Some(&end)).next().is_some()
+    snapshot.entries(prefix, Some(&end)).next().is_some()
 }
 
 /// Compresses a large response if the client accepts gzip. A body that is complete, such as an OpenAPI document of several megabytes, is compressed

@@ -343,8 +343,8 @@ impl ApiServer {
         let snapshot = self.storage.local();
         let end = wheelhouse_mvcc::command::prefix_end(prefix.as_bytes());
         let mut bytes = 0;
-        for record in snapshot.range(prefix.as_bytes(), Some(&end)) {
-            bytes += record.value.len();
+        for entry in snapshot.entries(prefix.as_bytes(), Some(&end)) {
+            bytes += entry.value_len();
             if bytes >= MAX_LIST_SEATS * BYTES_PER_SEAT {
                 break;
             }

@@ -32,7 +32,7 @@ impl ClusterState for State<'_> {
     }
 
     fn count(&self, kind: &KindInfo, namespace: &str) -> usize {
-        self.snapshot.records(&KeyRange::prefix(prefix(kind, namespace))).count()
+        self.snapshot.entries_in(&KeyRange::prefix(prefix(kind, namespace))).count()
     }
 
     fn is_reserved(&self, key: &str) -> bool {

@@ -9,8 +9,8 @@ use wheelhouse_access::Answer;
 use wheelhouse_kinds::fleet::limits::Limit;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::field::{ErrorList, FieldError, Path};
-use wheelhouse_mvcc::Snapshot;
 use wheelhouse_mvcc::command::prefix_end;
+use wheelhouse_mvcc::{Entry, Snapshot};
 
 use crate::resource::Resource;
 
@@ -40,7 +40,7 @@ impl DefinitionLimit {
 
     /// The bytes that count against the limit.
     pub fn used(snapshot: &Snapshot) -> usize {
-        PREFIXES.iter().map(|prefix| snapshot.range(prefix, Some(&prefix_end(prefix))).map(|record| record.value.len()).sum::<usize>()).sum()
+        PREFIXES.iter().map(|prefix| snapshot.entries(prefix, Some(&prefix_end(prefix))).map(Entry::value_len).sum::<usize>()).sum()
     }
 
     /// Refuses to store `bytes` under `key` if the object grows and the total would exceed the limit.
@@ -48,7 +48,7 @@ impl DefinitionLimit {
         if !PREFIXES.iter().any(|prefix| key.starts_with(prefix)) {
             return Ok(());
         }
-        let growth = bytes.saturating_sub(snapshot.get(key).map_or(0, |record| record.value.len()));
+        let growth = bytes.saturating_sub(snapshot.entry(key).map_or(0, Entry::value_len));
         if growth == 0 {
             return Ok(());
         }

@@ -1,31 +1,30 @@
 //! One stored definition, read as late and as little as possible.
 //!
 //! ```text
-//! stored bytes --discovery--> names, and schemas as shared text --first request to a version--> Resource with a compiled schema
+//! stored bytes --discovery--> names, and schemas as shared, compressed text --first request to a version--> Resource with a compiled schema
 //! ```
 
 use std::sync::{Arc, OnceLock};
 
-use bytes::Bytes;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
-use wheelhouse_kinds::apiextensions::customresource::{VersionSchema, entries_in};
+use wheelhouse_kinds::apiextensions::customresource::entries_in;
 use wheelhouse_kinds::apiextensions::names::Allowance;
 use wheelhouse_kinds::registry::Entry;
+use wheelhouse_mvcc::HeldValue;
 use wheelhouse_objects::resource::Resource;
 use wheelhouse_objects::stored;
 use wheelhouse_schema::Minor;
 
 use super::cache::Cache;
 use super::openapi::Description;
-use crate::discovery::digest;
 use crate::encode::inputs;
 
 /// One revision of a definition. Creating it parses nothing.
 pub struct Stored {
-    value: Bytes,
+    value: HeldValue,
     /// For each minor.
     parsed: [OnceLock<Option<Arc<Definition>>>; Minor::COUNT],
     /// Keeps the shared schemas of an earlier revision alive until this one is parsed, so that a status write compiles nothing.
@@ -33,7 +32,7 @@ pub struct Stored {
 }
 
 impl Stored {
-    pub fn new(value: Bytes, replaced: Option<&Self>) -> Self {
+    pub fn new(value: HeldValue, replaced: Option<&Self>) -> Self {
         let earlier = replaced.and_then(|old| old.parsed.iter().find_map(OnceLock::get).cloned().unwrap_or_else(|| old.earlier.lock().clone()));
         Self { value, parsed: Default::default(), earlier: Mutex::new(earlier) }
     }
@@ -41,7 +40,7 @@ impl Stored {
     /// `None` if the definition is not established or cannot be read.
     pub fn definition(&self, minor: Minor, cache: &Cache, names: &Allowance) -> Option<&Definition> {
         let parse = || {
-            let definition = Definition::parse(minor, &self.value, cache, names);
+            let definition = Definition::parse(minor, &self.value.load(), cache, names);
             let _earlier = self.earlier.lock().take();
             definition.map(Arc::new)
         };
@@ -97,11 +96,7 @@ impl Definition {
         if is_hidden {
             spec.versions.iter_mut().find(|version| version.is("storage"))?.rest.insert("served".to_owned(), true.into());
         }
-        let share = |version: &VersionOutline<'_>| {
-            let json = version.schema.as_ref().and_then(|schema| schema.json).map_or("null", RawValue::get);
-            let digest = digest(json.as_bytes());
-            (cache.schemas.share(&digest, VersionSchema::new(json)), digest)
-        };
+        let share = |version: &VersionOutline<'_>| cache.schema(version.schema.as_ref().and_then(|schema| schema.json).map_or("null", RawValue::get));
         let (schemas, digests): (Vec<_>, Vec<_>) = spec.versions.iter().map(share).unzip();
         let storage_index = cache.reserve_indexes(schemas.len());
         // Entries come in the order of their versions.

@@ -25,7 +25,8 @@ pub struct Description {
     selectable: Vec<String>,
     /// Of the fields above.
     digest: String,
-    v2: OnceLock<Deflated>,
+    /// In JSON and in protobuf. Most clusters' clients ask for only one.
+    v2: [OnceLock<Deflated>; 2],
     v3: OnceLock<V3Part>,
 }
 
@@ -40,7 +41,7 @@ impl Description {
     ) -> Arc<Self> {
         let names = openapi_names(entry);
         let digest = digest(format!("{schema_digest}{names:?}{selectable:?}").as_bytes());
-        let description = Self { names, schema: Arc::clone(schema), selectable, digest: digest.clone(), v2: OnceLock::new(), v3: OnceLock::new() };
+        let description = Self { names, schema: Arc::clone(schema), selectable, digest: digest.clone(), v2: Default::default(), v3: OnceLock::new() };
         // A part is rendered with the built-in types of one minor.
         cache.descriptions.share(&format!("{minor} {digest}"), description)
     }
@@ -64,11 +65,12 @@ impl Description {
 
 impl CustomResources {
     /// What the definitions add to the `/openapi/v2` of `builtin`.
-    pub async fn openapi_v2(&self, builtin: &Documents) -> Vec<&Deflated> {
+    pub async fn openapi_v2(&self, builtin: &Documents, protobuf: bool) -> Vec<&Deflated> {
         let versions: Vec<&ServedVersion> = self.served().collect();
         let mut parts = Vec::new();
         for ServedVersion { description, .. } in versions {
-            parts.push(description.part(&description.v2, |resource| Deflated::new(&builtin.v2_part(resource))).await);
+            let slot = &description.v2[usize::from(protobuf)];
+            parts.push(description.part(slot, |resource| Deflated::new(&builtin.v2_part(resource), protobuf)).await);
         }
         parts
     }

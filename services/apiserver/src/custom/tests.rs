@@ -14,7 +14,11 @@ fn props(title: &str) -> Value {
 }
 
 fn define(cluster: &mut CustomResources, title: &str) {
-    let version = json!({"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": props(title)}});
+    define_schema(cluster, &props(title));
+}
+
+fn define_schema(cluster: &mut CustomResources, props: &Value) {
+    let version = json!({"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": props}});
     let names = json!({"plural": "things", "singular": "thing", "kind": "Thing", "listKind": "Things"});
     let definition = json!({
         "metadata": {"name": NAME},
@@ -60,13 +64,29 @@ async fn clusters_share_a_schema_until_the_last_one_deletes_it() {
     assert!(std::ptr::eq(resource(&first).kind().props().unwrap(), resource(&second).kind().props().unwrap()));
     assert_eq!(resource(&other).kind().props(), Some(&props("b")));
     let builtin = Documents::of(Minor::UNRECORDED, Vec::new());
-    assert!(std::ptr::eq(first.openapi_v2(&builtin).await[0], second.openapi_v2(&builtin).await[0]));
+    assert!(std::ptr::eq(first.openapi_v2(&builtin, true).await[0], second.openapi_v2(&builtin, true).await[0]));
     assert_ne!(first.openapi_index(&builtin), other.openapi_index(&builtin));
     let schema = shared_schema(&cache, "a");
     first.delete(NAME);
     assert!(schema.upgrade().is_some());
     second.delete(NAME);
     assert!(schema.upgrade().is_none());
+}
+
+#[tokio::test]
+async fn clusters_whose_schemas_differ_in_descriptions_compile_one_and_each_explains_its_own() {
+    let (cache, builtin) = (Arc::<Cache>::default(), Documents::of(Minor::UNRECORDED, Vec::new()));
+    let described = |description: &str| {
+        let mut cluster = CustomResources::new(Arc::clone(&cache));
+        define_schema(&mut cluster, &json!({"type": "object", "title": "a", "description": description}));
+        cluster
+    };
+    let [first, second] = ["Of the first tenant.", "Of the second tenant."].map(described);
+    assert!(std::ptr::eq(resource(&first).kind().props().unwrap(), resource(&second).kind().props().unwrap()));
+    assert_eq!(resource(&second).kind().props(), Some(&props("a")));
+    let document = second.openapi_v3(PATH, &builtin, |_| false).await.unwrap();
+    let text = std::str::from_utf8(&document.json).unwrap();
+    assert!(text.contains("Of the second tenant.") && !text.contains("Of the first tenant."));
 }
 
 #[test]

@@ -146,8 +146,8 @@ impl Documents {
             let protobuf = media::accept(headers).split(',').any(|clause| openapi::V2_PROTOBUF_ACCEPTED.contains(&media_type(clause).as_str()));
             let (content_type, document) =
                 if protobuf { (openapi::V2_PROTOBUF_CONTENT_TYPE, self.openapi.v2_protobuf()) } else { (JSON, self.openapi.v2()) };
-            let aggregated = others.swagger.as_ref().map(Deflated::new);
-            let mut additions = custom.openapi_v2(&self.openapi).await;
+            let aggregated = others.swagger.as_ref().map(|addition| Deflated::new(addition, protobuf));
+            let mut additions = custom.openapi_v2(&self.openapi, protobuf).await;
             additions.extend(&aggregated);
             if additions.is_empty() {
                 return Some(self.gzipped.reply(content_type, document, headers));

@@ -23,16 +23,16 @@ pub struct Swagger {
     protobuf: OnceLock<Part>,
 }
 
-/// A compressed [`Addition`].
+/// A compressed [`Addition`] in one encoding.
 pub struct Deflated {
+    /// In protobuf, this has the paths too.
     definitions: Part,
-    paths: Part,
-    protobuf: Part,
+    paths: Option<Part>,
     hash: String,
 }
 
 impl Swagger {
-    /// Sends [`Documents::v2_with`]. `builtin` must be the same in each call.
+    /// Sends [`Documents::v2_with`]. `builtin` must be the same in each call, and the `additions` must have the requested encoding.
     pub fn reply(&self, builtin: &Documents, additions: &[&Deflated], protobuf: bool, headers: &HeaderMap) -> Reply {
         let content_type = if protobuf { V2_PROTOBUF_CONTENT_TYPE } else { JSON };
         let hash = builtin.v2_hash_of(additions.iter().map(|more| more.hash.as_str()).collect(), protobuf);
@@ -51,24 +51,23 @@ impl Swagger {
         let additions = additions.iter().copied();
         if protobuf {
             let own = self.protobuf.get_or_init(|| deflate(&builtin.v2_protobuf().json));
-            return std::iter::once(own).chain(additions.map(|more| &more.protobuf)).collect();
+            return std::iter::once(own).chain(additions.map(|more| &more.definitions)).collect();
         }
         let [head, definitions, paths] = self.json.get_or_init(|| builtin.v2_sections().map(deflate));
         let mut parts = vec![head];
         parts.extend(additions.clone().rev().map(|more| &more.definitions));
         parts.push(definitions);
-        parts.extend(additions.rev().map(|more| &more.paths));
+        parts.extend(additions.rev().filter_map(|more| more.paths.as_ref()));
         parts.push(paths);
         parts
     }
 }
 
 impl Deflated {
-    pub fn new(addition: &Addition) -> Self {
+    pub fn new(addition: &Addition, protobuf: bool) -> Self {
         Self {
-            definitions: deflate(addition.definitions()),
-            paths: deflate(addition.paths()),
-            protobuf: deflate(addition.protobuf()),
+            definitions: deflate(if protobuf { addition.protobuf() } else { addition.definitions() }),
+            paths: (!protobuf).then(|| deflate(addition.paths())),
             hash: addition.hash().to_owned(),
         }
     }
@@ -91,10 +90,10 @@ mod tests {
         let described = |name: &str| json!({"paths": {name: {}}, "definitions": {name: {"type": "object"}}});
         let additions = [described("a"), json!({}), described("b")].map(|document| Addition::new(document, |_| true, &builtin));
         let additions = additions.each_ref();
-        let deflated = additions.map(Deflated::new);
         let whole: Value = serde_json::from_slice(&builtin.v2_with(&additions, false)).unwrap();
         assert_eq!((&whole["paths"]["a"], &whole["definitions"]["b"]), (&json!({}), &json!({"type": "object"})));
         for protobuf in [false, true] {
+            let deflated = additions.map(|addition| Deflated::new(addition, protobuf));
             let get = |coding| {
                 let headers = HeaderMap::from_iter([(ACCEPT_ENCODING, HeaderValue::from_static(coding))]);
                 swagger.reply(&builtin, &deflated.each_ref(), protobuf, &headers).into_response()

@@ -34,7 +34,7 @@ pub(crate) trait Derived: Default + Send + Sync {
     fn put(&mut self, key: &str, object: Option<Value>);
 
     /// Takes in a stored record. It runs under the view's exclusive lock, so a view of large objects overrides it to decode later.
-    fn put_record(&mut self, key: &str, record: &KeyValue) {
+    fn put_record(&mut self, key: &str, record: &KeyValue, _store: &dyn Store) {
         self.put(key, decode(record));
     }
 
@@ -152,9 +152,9 @@ impl<D: Derived> State<D> {
         if self.revision >= snapshot.revision() {
             return;
         }
-        let reached = self.drain();
+        let reached = self.drain(store);
         if reached.is_none_or(|revision| revision < snapshot.revision()) {
-            self.compare(snapshot);
+            self.compare(store, snapshot);
             if reached.is_none() {
                 *self.watch.get_mut() = store.watch(KeyRange::prefix(D::PREFIX.as_bytes()), snapshot.revision()).ok();
             }
@@ -163,7 +163,7 @@ impl<D: Derived> State<D> {
     }
 
     /// Takes in every event that is ready. Answers up to which revision the value is complete; `None` if there is no watch any more.
-    fn drain(&mut self) -> Option<Revision> {
+    fn drain(&mut self, store: &dyn Store) -> Option<Revision> {
         loop {
             let watch = self.watch.get_mut().as_mut()?;
             // A task that has used up its turn would get no events, and then compare everything.
@@ -172,7 +172,7 @@ impl<D: Derived> State<D> {
                 Some(Ok(changes)) => {
                     for event in &changes.events {
                         match event.kind {
-                            EventKind::Put => self.put(&event.kv),
+                            EventKind::Put => self.put(store, &event.kv),
                             EventKind::Delete => self.delete(&event.kv.key, event.kv.mod_revision),
                         }
                     }
@@ -183,12 +183,13 @@ impl<D: Derived> State<D> {
     }
 
     /// Makes the value equal to the snapshot.
-    fn compare(&mut self, snapshot: &Snapshot) {
+    fn compare(&mut self, store: &dyn Store, snapshot: &Snapshot) {
         let end = wheelhouse_mvcc::command::prefix_end(D::PREFIX.as_bytes());
         let mut gone: HashMap<Bytes, Revision> = self.known.clone();
-        for kv in snapshot.range(D::PREFIX.as_bytes(), Some(&end)) {
-            gone.remove(&kv.key);
-            self.put(kv);
+        for entry in snapshot.entries(D::PREFIX.as_bytes(), Some(&end)) {
+            if gone.remove(entry.key()).is_none_or(|known| known < entry.mod_revision()) {
+                self.put(store, entry.record());
+            }
         }
         for (key, revision) in gone {
             // What the watch brought from beyond the snapshot is newer, not gone.
@@ -198,13 +199,13 @@ impl<D: Derived> State<D> {
         }
     }
 
-    fn put(&mut self, kv: &KeyValue) {
+    fn put(&mut self, store: &dyn Store, kv: &KeyValue) {
         if self.known.get(&kv.key).is_some_and(|known| *known >= kv.mod_revision) {
             return;
         }
         self.known.insert(kv.key.clone(), kv.mod_revision);
         if let Some(key) = rest::<D>(&kv.key) {
-            self.derived.put_record(key, kv);
+            self.derived.put_record(key, kv, store);
         }
     }
 

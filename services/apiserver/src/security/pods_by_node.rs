@@ -45,7 +45,7 @@ impl Derived for PodsByNode {
         self.delete(key);
     }
 
-    fn put_record(&mut self, _: &str, record: &KeyValue) {
+    fn put_record(&mut self, _: &str, record: &KeyValue, _: &dyn Store) {
         let names: Vec<&[u8]> = NODE_NAME.values(&record.value).collect();
         let known = self.nodes.get(&record.key).map_or(&[][..], |known| known);
         if known.iter().map(|name| &**name).eq(names.iter().copied()) {

@@ -35,7 +35,7 @@ use wheelhouse_schema::{Gate, Minor, Schema, normalise, prune};
 
 use columns::Columns;
 pub use json_path::JsonPath;
-pub use version_schema::VersionSchema;
+pub use version_schema::{CompiledSchema, CompiledSchemas, VersionSchema};
 
 use super::names::Allowance;
 pub use crate::framework::conversion;
