@@ -32,7 +32,7 @@ use crate::peers::Peers;
 use crate::raft_runtime::spawning_on;
 use crate::raft_types::{Peer, Raft};
 use crate::store::ReplicatedStore;
-use crate::timing::{ELECTION_MILLIS, HEARTBEAT_MILLIS};
+use crate::timing::{APPEND_AS_HEARTBEAT_MILLIS, ELECTION_MILLIS, HEARTBEAT_MILLIS};
 use crate::transport::PeerTransport;
 
 /// Raft's inner queues. Far more than the proposals and appends that can wait at once.
@@ -353,6 +353,7 @@ fn config(id: &GroupId) -> Arc<Config> {
     let config = Config {
         cluster_name: id.to_string(),
         heartbeat_interval: HEARTBEAT_MILLIS,
+        heartbeat_min_interval: Some(APPEND_AS_HEARTBEAT_MILLIS),
         election_timeout_min: ELECTION_MILLIS.0,
         election_timeout_max: ELECTION_MILLIS.1,
         enable_pre_vote: Some(true),

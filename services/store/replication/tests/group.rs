@@ -10,6 +10,7 @@ mod limits;
 mod recovery;
 mod slow_link;
 mod stopping;
+mod trickle;
 mod unloading;
 
 use std::sync::Arc;
