@@ -35,6 +35,8 @@ struct Shape {
     name: &'static str,
     clusters: usize,
     is_typical: bool,
+    /// From the last cluster's installation to the measurement.
+    settled: Duration,
     measured: Duration,
 }
 
@@ -48,12 +50,12 @@ struct Fleet<'a> {
 }
 
 pub fn run(runtime: &Runtime) -> Result<()> {
-    measure(runtime, &Shape { name: "in_use", clusters: 10, is_typical: false, measured: Duration::from_secs(60) })
+    measure(runtime, &Shape { name: "in_use", clusters: 10, is_typical: false, settled: SETTLE, measured: Duration::from_secs(60) })
 }
 
 /// Its figures cover one period of the leases' uploads.
 pub fn run_typical(runtime: &Runtime) -> Result<()> {
-    measure(runtime, &Shape { name: "typical", clusters: 50, is_typical: true, measured: Duration::from_secs(360) })
+    measure(runtime, &Shape { name: "typical", clusters: 50, is_typical: true, settled: typical::PACKING_TIME, measured: Duration::from_secs(360) })
 }
 
 fn measure(runtime: &Runtime, shape: &Shape) -> Result<()> {
@@ -69,20 +71,25 @@ fn measure(runtime: &Runtime, shape: &Shape) -> Result<()> {
         let catalog = Catalog::read(&account.connection(&cluster_name(0)).await?.client()?).await?;
         let mut fleet = Fleet { shape, account: &account, catalog, operators: Operators::default(), nodes: Vec::new() };
 
+        let mut before = process::memory(&data)?.pss as f64;
         let bytes = fleet.put_to_use(0).await?;
         figure("definitions", bytes as f64 / MIB, "MiB of JSON in the first cluster");
-        fleet.operators.work(SETTLE).await?;
-        let with_one = process::memory(&data)?.pss as f64;
+        // Identical clusters share what the first one has compiled. Typical ones differ, so all of them count.
+        if !shape.is_typical {
+            fleet.operators.work(shape.settled).await?;
+            before = process::memory(&data)?.pss as f64;
+        }
         for cluster in 1..count {
             fleet.put_to_use(cluster).await.with_context(|| format!("filling cluster {cluster}"))?;
         }
-        fleet.operators.work(SETTLE).await?;
+        fleet.operators.work(shape.settled).await?;
 
         let (requests, cpu, started) = (Requests::of(&service), process::cpu(&data)?, Instant::now());
         fleet.operators.work(shape.measured).await?;
         let cores = process::cpu(&data)?.saturating_sub(cpu).div_duration_f64(started.elapsed());
-        let further = (process::memory(&data)?.pss as f64 - with_one) / (count - 1) as f64;
-        figure("memory", further / MIB, "MiB PSS over three hosts that each cluster after the first adds to its empty state");
+        let (counted, which) = if shape.is_typical { (count, "each cluster") } else { (count - 1, "each cluster after the first") };
+        let added = (process::memory(&data)?.pss as f64 - before) / counted as f64;
+        figure("memory", added / MIB, &format!("MiB PSS over three hosts that {which} adds to its empty state"));
         figure("cpu", cores * 1e3 / count as f64, "millicores over three hosts, for each cluster");
         if shape.is_typical {
             figure(

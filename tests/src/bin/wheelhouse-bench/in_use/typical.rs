@@ -28,6 +28,12 @@ const RELEASE_BYTES: usize = 40_000;
 /// The most revisions that a history keeps. Five leases make them in eleven hours.
 const HISTORY: usize = 100_000;
 
+/// The leases that fill the history. With only the operators' five, that would take minutes for each cluster.
+const AGEING_LEASES: usize = 8 * CHOSEN;
+
+/// A replica packs its history as a trickle writes it, but needs this long for one that was written at once.
+pub const PACKING_TIME: Duration = Duration::from_secs(17 * 60);
+
 /// Fills a cluster. Its nodes live until the result is dropped.
 pub async fn fill(account: &Account, name: &str, client: &Client) -> Result<Hollow> {
     let nodes = Hollow::join(&Invitation::parse(&account.join_command(name).await?)?, NODES).await?;
@@ -38,15 +44,15 @@ pub async fn fill(account: &Account, name: &str, client: &Client) -> Result<Holl
     Ok(nodes)
 }
 
-/// Renews the operators' leases without pauses, until they fill the history.
+/// Renews leases without pauses, until they fill the history.
 pub async fn age(client: &Client) -> Result<()> {
     let renewals = async |operator| {
-        for _ in 0..HISTORY / CHOSEN {
+        for _ in 0..HISTORY / AGEING_LEASES {
             operators::renew(client, operator).await?;
         }
         anyhow::Ok(())
     };
-    futures::future::try_join_all((0..CHOSEN).map(renewals)).await.map(drop)
+    futures::future::try_join_all((0..AGEING_LEASES).map(renewals)).await.map(drop)
 }
 
 async fn bound_pods(client: &Client) -> Result<Vec<Value>> {
