@@ -20,10 +20,10 @@ use tokio::time::Instant;
 use wheelhouse_base::{HostName, ReplicaId};
 
 use crate::group::{Group, Leader};
-use crate::liveness::Why;
+use crate::liveness::{self, Why};
 use crate::raft_runtime::Runtime;
 use crate::raft_types::{TransferRequest, Vote};
-use crate::timing::HEARTBEAT_MILLIS;
+use crate::timing::{HEARTBEAT_MILLIS, LONGEST_PAUSE};
 
 /// One voter's turn before the next stands. An election takes two round trips and two syncs: a few milliseconds, tens on a busy machine.
 const TURN: Duration = Duration::from_millis(60);
@@ -82,7 +82,7 @@ pub fn check_leader(group: &Arc<Group>) {
     let Leader::At { host, .. } = group.leader() else { return };
     let vote = group.raft.server_metrics().borrow_watched().vote;
     // A host that has just come back sends Raft messages before its link is up.
-    let heard = group.parking.heard_within(Duration::from_millis(2 * HEARTBEAT_MILLIS));
+    let heard = group.parking.heard_within(LONGEST_PAUSE + liveness::BEAT);
     if !heard && group.peers.is_down(&host) && !group.pacing.has_campaigned_against(vote) {
         leader_is_gone(group, &host, None, Evidence::Host(Why::Unreachable));
     }

@@ -6,15 +6,15 @@
 use std::time::Duration;
 
 /// Interval of a leader's heartbeats. A heartbeat response that takes longer is discarded.
-///
-/// Must stay below 700 ms, the lease of followers on release 0.1.0, so that both work together during an upgrade.
 pub const HEARTBEAT_MILLIS: u64 = 500;
 
 /// A follower gets no heartbeat while it has acknowledged an append that was sent this recently. The append has shown the same.
-///
-/// After the last write, a follower may hear nothing for this time plus a heartbeat's interval and [`TICK_SLACK`]. That must stay below
-/// 1150 ms, after which a follower on release 0.1.0 campaigns.
 pub const APPEND_AS_HEARTBEAT_MILLIS: u64 = 450;
+
+/// The longest that a follower hears nothing from an awake leader, which happens after the last write.
+///
+/// Must stay below 1150 ms, after which a follower on release 0.1.0 campaigns, so that both work together during an upgrade.
+pub const LONGEST_PAUSE: Duration = Duration::from_millis(APPEND_AS_HEARTBEAT_MILLIS + HEARTBEAT_MILLIS).saturating_add(TICK_SLACK);
 
 /// How late a tick may fire, so that a host's groups tick together. Two heartbeats are then about
 /// 550 ms apart.
