@@ -16,6 +16,7 @@ use bytes::Bytes;
 use wheelhouse_base::{Compressed, Revision};
 
 use crate::event::KeyValue;
+use crate::memory::RECORD_OVERHEAD;
 
 /// Values of this size may be compressed. Most pods and nodes are smaller, and those are read often.
 pub(crate) const LARGE_BYTES: usize = 16 << 10;
@@ -87,6 +88,11 @@ impl Entry {
         }
     }
 
+    /// The record's [weight](crate::record_bytes).
+    pub fn record_bytes(&self) -> u64 {
+        (self.key().len() + self.value_len()) as u64 + RECORD_OVERHEAD
+    }
+
     /// The whole record. A compressed one stays inflated until it has not been read for a while.
     #[inline]
     pub fn record(&self) -> &Arc<KeyValue> {
@@ -131,6 +137,12 @@ impl Entry {
 
     pub(crate) fn is_large(&self) -> bool {
         matches!(self.0, Place::Large(_))
+    }
+
+    /// The bytes that reading the record would decompress now.
+    pub(crate) fn bytes_to_inflate(&self) -> usize {
+        let Place::Large(loan) = &self.0 else { return 0 };
+        if matches!(&*loan.large.form(), Form::Compressed { inflated, .. } if inflated.strong_count() == 0) { loan.large.value_len } else { 0 }
     }
 
     /// Whether [`compress`](Self::compress) has work to do.

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use imbl::OrdMap;
 use wheelhouse_base::Revision;
 
-use crate::command::{KeyRange, Refusal};
+use crate::command::{Compare, CompareTarget, KeyRange, Op, Refusal, Txn};
 use crate::entry::{Entry, HeldValue};
 use crate::event::{Batch, KeyValue};
 use crate::history::History;
@@ -29,6 +29,8 @@ pub struct Snapshot {
     /// Bytes that have left the history since this process created or restored the state.
     pub(crate) dropped_history: u64,
     pub(crate) past: PastRoots,
+    /// Whether a packing has seen a large record. Until then none is compressed.
+    pub(crate) may_have_compressed: bool,
 }
 
 impl Snapshot {
@@ -55,6 +57,23 @@ impl Snapshot {
     pub fn hold(&self, record: &KeyValue) -> HeldValue {
         let current = self.live.get(&record.key).filter(|entry| entry.mod_revision() == record.mod_revision);
         current.map_or_else(|| record.value.clone().into(), Entry::hold)
+    }
+
+    /// The most bytes that applying `txn` would decompress now, without its reads of earlier revisions.
+    pub fn bytes_to_inflate(&self, txn: &Txn) -> usize {
+        if !self.may_have_compressed {
+            return 0;
+        }
+        let within = |range: &KeyRange| self.entries_in(range).map(Entry::bytes_to_inflate).sum::<usize>();
+        let of_compare = |compare: &Compare| if matches!(compare.target, CompareTarget::Value(_)) { within(&compare.range) } else { 0 };
+        let of_op = |op: &Op| match op {
+            Op::Put(put) => self.live.get(&put.key).map_or(0, Entry::bytes_to_inflate),
+            Op::Range(range) => within(&range.range),
+            Op::Delete(delete) => within(&delete.range),
+            Op::Txn(nested) => self.bytes_to_inflate(nested),
+        };
+        let of_branch = |ops: &[Op]| ops.iter().map(of_op).sum::<usize>();
+        txn.compare.iter().map(of_compare).sum::<usize>() + of_branch(&txn.success).max(of_branch(&txn.failure))
     }
 
     /// How many records exist.

@@ -301,7 +301,10 @@ impl RaftStateMachine<TypeConfig> for Machine {
                     let term = term_of(&entry.log_id);
                     let done = match opened {
                         Ok(commands) if commands.iter().any(propose::is_bulk) => blocking(|| inner.run(&commands, term, &mut batches)),
-                        Ok(commands) => inner.run(&commands, term, &mut batches),
+                        Ok(commands) => {
+                            let compressed = commands.iter().map(|command| propose::bytes_to_inflate(command, inner.state.root())).sum();
+                            blocking_if_large(compressed, || inner.run(&commands, term, &mut batches))
+                        }
                         Err(error) => Err(format!("entry {}: {error}", entry.log_id)),
                     };
                     match done {

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use openraft::errors::{ClientWriteError, RaftError};
 use tokio::sync::oneshot;
-use wheelhouse_mvcc::{Command, Op, Outcome, Txn};
+use wheelhouse_mvcc::{Command, Compare, CompareTarget, Op, Outcome, Snapshot, Txn};
 use wheelhouse_rocks::Sealer;
 use wheelhouse_store::CommitError;
 
@@ -111,12 +111,23 @@ pub fn is_bulk(command: &Command) -> bool {
             Op::Range(range) => range.range.end.is_some() || range.revision != 0,
             Op::Delete(delete) => delete.range.end.is_some(),
         };
-        txn.success.iter().chain(&txn.failure).any(is_range)
+        txn.success.iter().chain(&txn.failure).any(is_range) || txn.compare.iter().any(compares_values_of_range)
+    }
+    fn compares_values_of_range(compare: &Compare) -> bool {
+        compare.range.end.is_some() && matches!(compare.target, CompareTarget::Value(_))
     }
     match command {
         Command::Txn { txn, .. } => has_range(txn),
         Command::Compact { .. } | Command::Rebase { .. } | Command::LeaseRevoke { .. } => true,
         Command::LeaseGrant { .. } | Command::LeaseRenew { .. } => false,
+    }
+}
+
+/// What applying a command that is not [bulk](is_bulk) would decompress. A small one may replace a large record.
+pub fn bytes_to_inflate(command: &Command, root: &Snapshot) -> usize {
+    match command {
+        Command::Txn { txn, .. } => root.bytes_to_inflate(txn),
+        _ => 0,
     }
 }
 

@@ -13,7 +13,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use wheelhouse_base::ReplicaId;
-use wheelhouse_mvcc::{Command, Op, RECORD_OVERHEAD, Snapshot, Txn, record_bytes};
+use wheelhouse_mvcc::{Command, Entry, Op, RECORD_OVERHEAD, Snapshot, Txn};
 use wheelhouse_rocks::DiskPressure;
 use wheelhouse_store::CommitError;
 
@@ -147,12 +147,12 @@ impl Growth {
         match op {
             Op::Put(put) if !put.ignore_value => {
                 self.added += (put.key.len() + put.value.len()) as u64 + RECORD_OVERHEAD;
-                match root.get(&put.key) {
-                    Some(old) => self.freed += record_bytes(old),
+                match root.entry(&put.key) {
+                    Some(old) => self.freed += old.record_bytes(),
                     None => self.creates = true,
                 }
             }
-            Op::Delete(delete) => self.freed += root.records(&delete.range).map(|old| record_bytes(old)).sum::<u64>(),
+            Op::Delete(delete) => self.freed += root.entries_in(&delete.range).map(Entry::record_bytes).sum::<u64>(),
             Op::Txn(nested) => {
                 let nested = Self::of(nested, root);
                 self.added += nested.added.saturating_sub(nested.freed);

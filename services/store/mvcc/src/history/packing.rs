@@ -16,7 +16,7 @@ use wheelhouse_base::Revision;
 use super::{History, Stretch};
 use crate::codec::Pack;
 use crate::entry::{Entry, LARGE_BYTES};
-use crate::event::{Batch, KeyValue};
+use crate::event::{Batch, Event, KeyValue};
 use crate::memory::batch_bytes;
 use crate::past::StoreId;
 use crate::snapshot::Snapshot;
@@ -29,7 +29,7 @@ const MIN_BYTES: u64 = 128 << 10;
 const MAX_BYTES: u64 = 16 << 20;
 const MAX_BATCHES: usize = 2048;
 
-/// A store with more live bytes compresses no further records. This bounds what one reader may have to decompress, and a start to compress.
+/// A store with more live bytes compresses no further records. This bounds what a reader of the current records may have to decompress.
 const MAX_COMPRESSING_STORE: u64 = 64 << 20;
 
 /// A change of a state's form, from [`Snapshot::plan_packing`] for [`State::pack`].
@@ -42,6 +42,7 @@ pub struct Packing {
     packs: Vec<Arc<Pack>>,
     /// The keys of compressed records whose readers are done.
     idle: Vec<Bytes>,
+    has_large: bool,
 }
 
 /// A pack, and its batches once they have been read. All readers share them.
@@ -62,9 +63,9 @@ impl Snapshot {
         let packs: Vec<_> = done.chain(Pack::of(&batches, |record| self.share(record)).map(Arc::new)).collect();
         let large: Vec<&Entry> = self.live.values().filter(|entry| entry.is_large()).collect();
         let has_compressed = self.compress_some(&large);
-        let idle: Vec<Bytes> = large.into_iter().filter(|entry| entry.take_idle()).map(|entry| entry.key().clone()).collect();
+        let idle: Vec<Bytes> = large.iter().filter(|entry| entry.take_idle()).map(|entry| entry.key().clone()).collect();
         let has_work = through > from || !packs.is_empty() || has_compressed || !idle.is_empty();
-        has_work.then(|| Packing { store: self.past.store_id(), from, through, packs, idle })
+        has_work.then(|| Packing { store: self.past.store_id(), from, through, packs, idle, has_large: !large.is_empty() })
     }
 
     /// The entry of `record` that the live state or an earlier pack has, or else a new one. Compresses it, and returns the bytes that this saves.
@@ -100,7 +101,8 @@ impl Snapshot {
 impl State {
     /// Carries out what still applies of `packing`.
     pub fn pack(&mut self, packing: Packing) {
-        let Snapshot { history, live, past, .. } = &mut self.root;
+        let Snapshot { history, live, past, may_have_compressed, .. } = &mut self.root;
+        *may_have_compressed |= packing.has_large;
         if packing.store != past.store_id() || packing.from != history.packed_through {
             return;
         }
@@ -133,8 +135,7 @@ impl History {
         let mut bytes = 0;
         for batch in self.between(self.packed_through, upto).take(MAX_BATCHES) {
             batches.push(batch);
-            let created = batch.events.iter().filter(|event| event.prev.is_none()).map(|event| event.kv.value.len());
-            bytes += batch_bytes(batch) + created.filter(|length| *length >= LARGE_BYTES).sum::<usize>() as u64;
+            bytes += batch_bytes(batch) + batch.events.iter().map(large_growth).sum::<u64>();
             if bytes >= MAX_BYTES {
                 break;
             }
@@ -168,6 +169,12 @@ impl History {
         }
         self.stretches.insert(last, Stretch::Packed(Arc::new(Packed { pack, unpacked: OnceLock::new() })));
     }
+}
+
+/// The history counts only the records that it replaces, but a pack also compresses the large ones that it writes.
+fn large_growth(event: &Event) -> u64 {
+    let (before, after) = (event.prev.as_ref().map_or(0, |prev| prev.value.len()), event.kv.value.len());
+    if after < LARGE_BYTES { 0 } else { after.saturating_sub(before) as u64 }
 }
 
 impl Packed {

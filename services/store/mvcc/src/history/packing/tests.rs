@@ -128,6 +128,27 @@ fn counting_and_comparing_revisions_decompress_nothing() {
 }
 
 #[test]
+fn a_transaction_knows_what_it_would_decompress() {
+    let txn = Txn::default().if_mod_revision(vec![0], 2).put(vec![1], "small").delete(vec![2]).delete("missing");
+    assert_eq!(created().root().bytes_to_inflate(&txn), 0);
+    let state = created().packed();
+    assert_eq!(state.root().bytes_to_inflate(&txn), 60_000);
+    state.root().get(&[1]).unwrap();
+    assert_eq!(state.root().bytes_to_inflate(&txn), 30_000);
+}
+
+#[test]
+fn records_that_grow_count_for_the_size_of_a_pack() {
+    let (mut state, grown) = (State::new(), bytes::Bytes::from(vec![0; 1 << 20]));
+    for value in [bytes::Bytes::new(), grown] {
+        for key in 0..40 {
+            state.apply(&Command::Txn { txn: Txn::default().put(vec![key], value.clone()), fence: None }, 1);
+        }
+    }
+    assert_eq!(state.root().history.next_to_pack(Revision::MAX).len(), 40 + 16);
+}
+
+#[test]
 fn a_large_store_compresses_no_records() {
     let mut state = created();
     let filler = bytes::Bytes::from(vec![0; 1 << 20]);
