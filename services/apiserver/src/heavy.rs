@@ -76,7 +76,7 @@ pub fn changes_large_object(catalogue: &Catalogue, info: &RequestInfo, storage: 
 }
 
 fn names_large_object(resource: &Resource, info: &RequestInfo, storage: &Storage) -> bool {
-    storage.local().get(&resource.key(info.object_namespace(), &info.name)).is_some_and(|record| record.value.len() >= HEAVY_BYTES)
+    storage.local().entry(&resource.key(info.object_namespace(), &info.name)).is_some_and(|entry| entry.value_len() >= HEAVY_BYTES)
 }
 
 /// Whether the cluster has any CustomResourceDefinition.

@@ -248,6 +248,14 @@ impl Records {
             Records::History { records, .. } => Box::new(records.iter().filter(move |kv| &kv.key[..] >= start && &kv.key[..] < end)),
         }
     }
+
+    /// The lengths of the values in [`range`](Self::range), which this does not decompress.
+    pub fn lengths<'a>(&'a self, start: &'a [u8], end: &'a [u8]) -> Box<dyn Iterator<Item = usize> + Send + 'a> {
+        match self {
+            Records::Snapshot(snapshot) => Box::new(snapshot.entries(start, Some(end)).map(|entry| entry.value_len())),
+            Records::History { .. } => Box::new(self.range(start, end).map(|record| record.value.len())),
+        }
+    }
 }
 
 pub fn bytes_of(records: &[Arc<KeyValue>]) -> usize {

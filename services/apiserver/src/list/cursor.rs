@@ -63,13 +63,13 @@ impl Selected {
     /// Whether the stored values take at least `bytes`, with those that a selector has yet to reject.
     pub fn may_reach(&self, bytes: usize) -> bool {
         let mut sum = 0;
-        let reaches = |record: &Arc<KeyValue>| {
-            sum += record.value.len();
+        let reaches = |length: usize| {
+            sum += length;
             sum >= bytes
         };
         match self {
-            Self::Picked(picked) => picked.iter().any(reaches),
-            Self::Range { records, start, end, .. } => records.range(start, end).any(reaches),
+            Self::Picked(picked) => picked.iter().map(|record| record.value.len()).any(reaches),
+            Self::Range { records, start, end, .. } => records.lengths(start, end).any(reaches),
         }
     }
 

@@ -197,7 +197,7 @@ async fn page(
     if let Some(last) = picked.last().filter(|_| picked.len() == limit) {
         let next = next_key(&last.key);
         let counted = if selection.is_everything() { usize::MAX } else { 1 };
-        let remaining = records.range(&next, &end).take(counted).count();
+        let remaining = records.lengths(&next, &end).take(counted).count();
         if remaining > 0 {
             let start = String::from_utf8_lossy(&next[prefix.len()..]).into_owned();
             tail.continue_token = Continue { revision: Some(revision), start }.encode();
