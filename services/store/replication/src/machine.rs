@@ -370,10 +370,12 @@ impl RaftStateMachine<TypeConfig> for Machine {
     }
 
     async fn get_current_snapshot(&mut self) -> io::Result<Option<SnapshotOf>> {
-        let inner = self.loaded()?;
+        let mut inner = self.loaded()?;
         if inner.applied.is_none() {
             return Ok(None);
         }
+        // Raft asks for this at its start, after it has replayed the log, and may then purge all that it covers.
+        inner.flush(&self.0.disk);
         Ok(Some(SnapshotOf { meta: inner.meta(), snapshot: SnapshotData::Local(inner.state.snapshot()) }))
     }
 }

@@ -290,3 +290,26 @@ async fn follower_notes_an_interruption_if_only_its_entries_were_held_up() {
     stores[slow].barrier().await.unwrap();
     assert!(stores[slow].last_interruption() > began);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_second_power_cut_finds_the_state_of_the_entries_that_were_replayed_and_purged() {
+    let world = World::new(3);
+    let (mut managers, stores) = three(&world).await;
+    let first = leader(&stores).await;
+    let victim = (first + 1) % 3;
+    // A steady trickle postpones the state's flush, and its syncs make a purge durable.
+    for (writes, pause) in [(90, Duration::ZERO), (8, Duration::from_millis(100))] {
+        for _ in 0..writes {
+            stores[first].commit(put("/k", "value")).await.unwrap();
+            tokio::time::sleep(pause).await;
+        }
+        managers[victim].shutdown().await;
+        world.network.down(&host(victim));
+        managers[victim].disk().close();
+        world.disks[victim].crash(0);
+
+        managers[victim] = world.manager(victim);
+        let restarted = managers[victim].start(world.spec(victim, Start::Resume)).await.unwrap();
+        assert_eq!(restarted.barrier().await.unwrap().revision(), stores[first].snapshot().revision());
+    }
+}
