@@ -16,7 +16,7 @@ use bytes::Bytes;
 use wheelhouse_base::{Compressed, Revision};
 
 use crate::event::KeyValue;
-use crate::memory::RECORD_OVERHEAD;
+use crate::memory::weight;
 
 /// Values of this size may be compressed. Most pods and nodes are smaller, and those are read often.
 pub(crate) const LARGE_BYTES: usize = 16 << 10;
@@ -90,7 +90,7 @@ impl Entry {
 
     /// The record's [weight](crate::record_bytes).
     pub fn record_bytes(&self) -> u64 {
-        (self.key().len() + self.value_len()) as u64 + RECORD_OVERHEAD
+        weight(self.key().len(), self.value_len())
     }
 
     /// The whole record. A compressed one stays inflated until it has not been read for a while.

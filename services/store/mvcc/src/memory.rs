@@ -19,7 +19,11 @@ pub struct MemoryUse {
 
 /// One record's weight in bytes.
 pub fn record_bytes(kv: &KeyValue) -> u64 {
-    (kv.key.len() + kv.value.len()) as u64 + RECORD_OVERHEAD
+    weight(kv.key.len(), kv.value.len())
+}
+
+pub(crate) fn weight(key_len: usize, value_len: usize) -> u64 {
+    (key_len + value_len) as u64 + RECORD_OVERHEAD
 }
 
 /// What an event adds to the history. Its new record is not counted: it is either live or some later event's old one.

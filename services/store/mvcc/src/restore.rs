@@ -56,7 +56,7 @@ fn add_record(root: &mut Snapshot, kv: KeyValue) -> Result<(), RestoreError> {
         Arc::make_mut(lease).keys.insert(kv.key.clone());
     }
     root.memory.live += record_bytes(&kv);
-    match root.live.insert(kv.key.clone(), Arc::new(kv).into()) {
+    match root.insert(Arc::new(kv)) {
         None => Ok(()),
         Some(double) => Err(RestoreError::DuplicateRecord(double.key().clone())),
     }

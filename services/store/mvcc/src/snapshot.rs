@@ -29,11 +29,18 @@ pub struct Snapshot {
     /// Bytes that have left the history since this process created or restored the state.
     pub(crate) dropped_history: u64,
     pub(crate) past: PastRoots,
-    /// Whether a packing has seen a large record. Until then none is compressed.
+    /// Whether a large record was ever live. Another thread may compress one at any time.
     pub(crate) may_have_compressed: bool,
 }
 
 impl Snapshot {
+    /// Makes `record` the live one of its key, and returns the one before it.
+    pub(crate) fn insert(&mut self, record: Arc<KeyValue>) -> Option<Entry> {
+        let entry = Entry::from(record);
+        self.may_have_compressed |= entry.is_large();
+        self.live.insert(entry.key().clone(), entry)
+    }
+
     /// The revision of the newest change it holds.
     pub fn revision(&self) -> Revision {
         self.revision

@@ -170,7 +170,7 @@ impl<'s> Change<'s> {
             }
             self.attach(&kv);
         }
-        self.root.live.insert(kv.key.clone(), kv.clone().into());
+        self.root.insert(kv.clone());
         self.root.memory.live += record_bytes(&kv);
         self.record(EventKind::Put, kv, prev.clone());
         prev

@@ -42,7 +42,6 @@ pub struct Packing {
     packs: Vec<Arc<Pack>>,
     /// The keys of compressed records whose readers are done.
     idle: Vec<Bytes>,
-    has_large: bool,
 }
 
 /// A pack, and its batches once they have been read. All readers share them.
@@ -65,7 +64,7 @@ impl Snapshot {
         let has_compressed = self.compress_some(&large);
         let idle: Vec<Bytes> = large.iter().filter(|entry| entry.take_idle()).map(|entry| entry.key().clone()).collect();
         let has_work = through > from || !packs.is_empty() || has_compressed || !idle.is_empty();
-        has_work.then(|| Packing { store: self.past.store_id(), from, through, packs, idle, has_large: !large.is_empty() })
+        has_work.then(|| Packing { store: self.past.store_id(), from, through, packs, idle })
     }
 
     /// The entry of `record` that the live state or an earlier pack has, or else a new one. Compresses it, and returns the bytes that this saves.
@@ -101,8 +100,7 @@ impl Snapshot {
 impl State {
     /// Carries out what still applies of `packing`.
     pub fn pack(&mut self, packing: Packing) {
-        let Snapshot { history, live, past, may_have_compressed, .. } = &mut self.root;
-        *may_have_compressed |= packing.has_large;
+        let Snapshot { history, live, past, .. } = &mut self.root;
         if packing.store != past.store_id() || packing.from != history.packed_through {
             return;
         }

@@ -128,6 +128,14 @@ fn counting_and_comparing_revisions_decompress_nothing() {
 }
 
 #[test]
+fn a_transaction_knows_of_a_value_that_a_first_packing_is_still_compressing() {
+    let mut state = created();
+    state.apply(&Command::Compact { revision: state.root().revision() }, 1);
+    let _unfinished = plan(&state).unwrap();
+    assert_eq!(state.root().bytes_to_inflate(&Txn::default().put(vec![1], "small")), 30_000);
+}
+
+#[test]
 fn a_transaction_knows_what_it_would_decompress() {
     let txn = Txn::default().if_mod_revision(vec![0], 2).put(vec![1], "small").delete(vec![2]).delete("missing");
     assert_eq!(created().root().bytes_to_inflate(&txn), 0);
