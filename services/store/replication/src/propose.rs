@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use openraft::errors::{ClientWriteError, RaftError};
 use tokio::sync::oneshot;
-use wheelhouse_mvcc::{Command, Compare, CompareTarget, Op, Outcome, Snapshot, Txn};
+use wheelhouse_mvcc::{Command, Op, Outcome, Snapshot, Txn};
 use wheelhouse_rocks::Sealer;
 use wheelhouse_store::CommitError;
 
@@ -111,10 +111,7 @@ pub fn is_bulk(command: &Command) -> bool {
             Op::Range(range) => range.range.end.is_some() || range.revision != 0,
             Op::Delete(delete) => delete.range.end.is_some(),
         };
-        txn.success.iter().chain(&txn.failure).any(is_range) || txn.compare.iter().any(compares_values_of_range)
-    }
-    fn compares_values_of_range(compare: &Compare) -> bool {
-        compare.range.end.is_some() && matches!(compare.target, CompareTarget::Value(_))
+        txn.success.iter().chain(&txn.failure).any(is_range) || txn.compare.iter().any(|compare| compare.range.end.is_some())
     }
     match command {
         Command::Txn { txn, .. } => has_range(txn),
@@ -144,5 +141,22 @@ pub fn adds_data(command: &Command) -> bool {
         Command::Txn { txn, .. } => adds(txn),
         Command::LeaseGrant { .. } => true,
         Command::Compact { .. } | Command::Rebase { .. } | Command::LeaseRevoke { .. } | Command::LeaseRenew { .. } => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use wheelhouse_mvcc::{Compare, CompareTarget, Comparison, KeyRange};
+
+    use super::*;
+
+    #[test]
+    fn any_compare_over_a_range_is_bulk() {
+        let compares = |range| {
+            let compare = vec![Compare { range, comparison: Comparison::Equal, target: CompareTarget::ModRevision(0) }];
+            is_bulk(&Command::Txn { txn: Txn { compare, ..Txn::default() }, fence: None })
+        };
+        assert!(compares(KeyRange::prefix(&b"/a/"[..])));
+        assert!(!compares(KeyRange::key("/a/")));
     }
 }
