@@ -8,7 +8,7 @@ static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 fn main() -> anyhow::Result<()> {
     let cli: Cli = wheelhouse::parse();
     if matches!(cli.command, Some(Command::Run(_))) {
-        wheelhouse_host::memory::huge_pages::prepare();
+        wheelhouse_host::memory::allocators::prepare();
     }
     // Otherwise jemalloc returns freed pages only while their arena is in use, and the memory guard would keep counting them.
     tikv_jemalloc_ctl::background_thread::write(true).map_err(|error| anyhow::anyhow!("failed to start jemalloc's background threads: {error}"))?;

@@ -5,8 +5,6 @@
 //!
 //! Returning a single free page to the kernel splits its huge page for good. So jemalloc keeps its free pages while huge pages are on.
 
-use std::os::unix::process::CommandExt;
-use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,15 +12,10 @@ use rustix::thread::disable_transparent_huge_pages;
 use tikv_jemalloc_ctl::{Access, AsName};
 use wheelhouse_runtime::Stop;
 
+pub use super::allocators::prepare;
+use super::allocators::{JEMALLOC_SETTINGS, JEMALLOC_VARIABLE};
 use super::measure;
 use crate::host::Host;
-
-const SETTINGS_VARIABLE: &str = "_RJEM_MALLOC_CONF";
-const SETTINGS: &str = "thp:always,metadata_thp:always";
-
-/// RocksDB allocates through glibc, which would keep flushed memtables for reuse: about 50 MiB after a burst. With a fixed threshold, their
-/// blocks are mapped one by one and returned at once. Fixing it also fixes the threshold for trimming, whose default is too small.
-const GLIBC_SETTINGS: [(&str, &str); 2] = [("MALLOC_MMAP_THRESHOLD_", "262144"), ("MALLOC_TRIM_THRESHOLD_", "4194304")];
 
 /// Has the kernel's mode in brackets.
 const KERNEL_MODE: &str = "/sys/kernel/mm/transparent_hugepage/enabled";
@@ -34,29 +27,10 @@ const LARGE_CLUSTER_NODES: u64 = 500;
 
 const INTERVAL: Duration = Duration::from_secs(5);
 
-/// Replaces the process with one whose allocator asks for huge pages. Call it before any thread starts. It returns in that new process, if the
-/// operator has settings of their own, or after a failure, which leaves the host with small pages.
-///
-/// jemalloc reads its settings before `main`. Settings at build time would hold for every program that links it. The new process also gets
-/// the settings for glibc's allocator that the operator has not given.
-pub fn prepare() {
-    // The new process inherits this.
-    if disable_transparent_huge_pages(true).is_err() || std::env::var_os(SETTINGS_VARIABLE).is_some() {
-        return;
-    }
-    let mut arguments = std::env::args_os();
-    let settings = GLIBC_SETTINGS.into_iter().filter(|(name, _)| std::env::var_os(name).is_none()).chain([(SETTINGS_VARIABLE, SETTINGS)]);
-    let error = match std::env::current_exe() {
-        Ok(program) => Command::new(program).arg0(arguments.next().unwrap_or_default()).args(arguments).envs(settings).exec(),
-        Err(error) => error,
-    };
-    eprintln!("warning: failed to restart with huge pages; large clusters take more CPU time: {error}");
-}
-
 /// Turns huge pages on and off, until stopped. Those that the process has stay until they are freed.
 pub(crate) async fn follow(host: Arc<Host>, mut stop: Stop) {
     // An operator's own settings decide when memory is returned.
-    let may_keep = std::env::var_os(SETTINGS_VARIABLE).is_some_and(|settings| settings == SETTINGS)
+    let may_keep = std::env::var_os(JEMALLOC_VARIABLE).is_some_and(|settings| settings == JEMALLOC_SETTINGS)
         && std::fs::read_to_string(KERNEL_MODE).is_ok_and(|mode| !mode.contains("[never]"));
     let mut is_on = false;
     while stop.or(tokio::time::sleep(INTERVAL)).await.is_some() {

@@ -3,6 +3,7 @@
 //! `policy` decides who gives way, [`measure`] reads the kernel's figures, and `guard` connects them. The clusters that are furthest over
 //! their reservation give way first, and the system cluster never does.
 
+pub mod allocators;
 pub(crate) mod histories;
 pub mod huge_pages;
 pub mod measure;
