@@ -14,7 +14,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use futures::future::Either;
 use tokio::sync::mpsc;
+use tokio::time::Instant;
 use wheelhouse_access::audit::Event;
 use wheelhouse_runtime::boxed::BoxFuture;
 use wheelhouse_runtime::ignore_not_found;
@@ -84,30 +86,33 @@ impl AuditSink {
 
 impl AuditLog {
     /// Writes until every sink is dropped.
+    ///
+    /// A lone event sets no timer, and the end of its write wakes nothing: the next batch waits for both instead.
     pub fn run(mut self) -> BoxFuture<'static, ()> {
         Box::pin(async move {
-            let mut lines = Vec::new();
-            while self.queue.recv_many(&mut lines, BATCH).await > 0 {
+            let mut written = Either::Left(std::future::ready(Ok(self.file)));
+            let (mut batch, mut next_write) = (Vec::new(), Instant::now());
+            while self.queue.recv_many(&mut batch, BATCH).await > 0 {
+                if Instant::now() < next_write && batch.len() < BATCH && !self.queue.is_closed() {
+                    tokio::time::sleep_until(next_write).await;
+                }
+                let Ok(mut file) = written.await else { return };
+                let room = BATCH - batch.len();
+                batch.extend(std::iter::from_fn(|| self.queue.try_recv().ok()).take(room));
                 let dropped = self.dropped.swap(0, Ordering::Relaxed);
                 if dropped > 0 {
                     tracing::error!(dropped, "audit events were lost because the log could not keep up");
                 }
-                let batch = std::mem::take(&mut lines);
-                let is_behind = batch.len() == BATCH;
-                let mut file = self.file;
-                let written = tokio::task::spawn_blocking(move || {
-                    let result = file.append_all(&batch);
-                    (file, result)
-                });
-                let Ok((file, result)) = written.await else { return };
-                if let Err(error) = result {
-                    tracing::error!(%error, path = %file.path.display(), "an audit event could not be written");
-                }
-                self.file = file;
-                if !is_behind && !self.queue.is_closed() {
-                    tokio::time::sleep(PAUSE).await;
-                }
+                next_write = Instant::now() + if batch.len() < BATCH { PAUSE } else { Duration::ZERO };
+                let lines = std::mem::take(&mut batch);
+                written = Either::Right(tokio::task::spawn_blocking(move || {
+                    if let Err(error) = file.append_all(&lines) {
+                        tracing::error!(%error, path = %file.path.display(), "an audit event could not be written");
+                    }
+                    file
+                }));
             }
+            drop(written.await);
         })
     }
 }
@@ -166,7 +171,55 @@ impl RotatedFile {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::atomic::AtomicUsize;
+    use std::task::{Context, Wake, Waker};
+
     use super::*;
+
+    #[derive(Default)]
+    struct WakeUps(AtomicUsize);
+
+    impl Wake for WakeUps {
+        fn wake(self: Arc<Self>) {
+            self.0.fetch_add(1, Ordering::SeqCst);
+        }
+    }
+
+    fn new_file(name: &str) -> PathBuf {
+        std::env::temp_dir().join(format!("wheelhouse-audit-{name}-{}.log", std::process::id()))
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_lone_event_is_written_without_another_wake_up() {
+        let (path, wake_ups) = (new_file("lone"), Arc::new(WakeUps::default()));
+        let (sink, log) = audit_log(path.clone());
+        let mut log = log.run();
+        sink.write_line(b"lone".to_vec());
+        assert!(log.as_mut().poll(&mut Context::from_waker(&Waker::from(wake_ups.clone()))).is_pending());
+        // A paused clock moves only once the blocking write has ended.
+        tokio::time::sleep(10 * PAUSE).await;
+        assert_eq!((std::fs::read_to_string(&path).unwrap().as_str(), wake_ups.0.load(Ordering::SeqCst)), ("lone\n", 0));
+        std::fs::remove_file(path).unwrap();
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn events_gather_after_a_write_and_are_all_written_when_the_log_ends() {
+        let path = new_file("gathered");
+        let (sink, log) = audit_log(path.clone());
+        let running = tokio::spawn(log.run());
+        for line in ["first", "second"] {
+            sink.write_line(line.into());
+            tokio::time::sleep(PAUSE / 4).await;
+        }
+        assert_eq!(std::fs::read_to_string(&path).unwrap(), "first\n");
+
+        let later: Vec<_> = (0..3 * BATCH).map(|number| number.to_string()).collect();
+        later.iter().for_each(|line| sink.write_line(line.clone().into()));
+        drop(sink);
+        running.await.unwrap();
+        assert_eq!(std::fs::read_to_string(&path).unwrap(), format!("first\nsecond\n{}\n", later.join("\n")));
+        std::fs::remove_file(path).unwrap();
+    }
 
     #[test]
     fn a_batch_is_written_in_order_and_rotated_between_lines() {
