@@ -293,7 +293,7 @@ impl Replica {
         unmetered.spawn("watch-over", watch_over(Arc::clone(host), Arc::clone(&replica), state, tasks.stop_signal()));
         unmetered.spawn("limits", limits::follow_nodes(Arc::clone(host), Arc::clone(&replica), tasks.stop_signal()));
         let (timeline, store) = (replica.backup.timeline().clone(), replica.store.clone());
-        unmetered.spawn_until_stopped("timeline", async move { timeline.follow(&store).await });
+        tasks.on(host.groups.runtime()).spawn_until_stopped("timeline", async move { timeline.follow(&store).await });
         Ok(replica)
     }
 

@@ -89,6 +89,8 @@ impl Timeline {
     }
 
     /// Notes the store's revisions until it stops. An idle store costs nothing.
+    ///
+    /// It computes almost nothing, so run it on the runtime that applies the store's changes. On another, each write would wake more threads.
     pub fn follow<'a>(&'a self, store: &'a dyn Store) -> BoxFuture<'a, ()> {
         Box::pin(async move {
             let mut changes = store.leadership();
@@ -140,7 +142,7 @@ impl Timeline {
 
     async fn note_revisions(&self, store: &dyn Store) {
         loop {
-            let revision = store.snapshot().revision();
+            let revision = store.applied_revision();
             self.committed(revision);
             let next_mark = Instant::now() + RESOLUTION;
             if let Err(ReadError::Stopped) = store.wait_for(revision + 1, FOR_EVER).await {
@@ -164,7 +166,7 @@ impl Timeline {
                 tokio::time::sleep(CATCH_UP_PAUSE).await;
                 continue;
             }
-            self.committed(store.snapshot().revision());
+            self.committed(store.applied_revision());
             self.marks.lock().trust(began, known_until);
             self.fell_behind.notified().await;
         }

@@ -65,6 +65,11 @@ pub trait Store: Send + Sync + 'static {
         Some(self.snapshot())
     }
 
+    /// The revision of [`Store::snapshot`]. It does not load an unloaded store.
+    fn applied_revision(&self) -> Revision {
+        self.snapshot().revision()
+    }
+
     /// A state at least as new as everything acknowledged before the call (a linearizable read through ReadIndex, on any replica).
     async fn barrier(&self) -> Result<Snapshot, ReadError>;
 

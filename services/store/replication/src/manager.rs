@@ -314,6 +314,11 @@ impl GroupManager {
         &self.host
     }
 
+    /// The runtime of consensus. A task there that follows a store wakes no other thread, but must never compute for long.
+    pub fn runtime(&self) -> &Handle {
+        &self.runtime
+    }
+
     pub fn disk(&self) -> &Arc<HostDisk> {
         &self.disk
     }

@@ -255,6 +255,10 @@ impl Store for ReplicatedStore {
         self.group.machine.hub().snapshot_if_loaded()
     }
 
+    fn applied_revision(&self) -> Revision {
+        self.outline().revision()
+    }
+
     async fn barrier(&self) -> Result<Snapshot, ReadError> {
         let index = read_index::index(&self.group).await?;
         if self.group.machine.has_published(index) {

@@ -1,5 +1,6 @@
 //! Replicas whose state leaves memory and comes back.
 
+use wheelhouse_archive::Timeline;
 use wheelhouse_mvcc::{KeyRange, Snapshot};
 
 use super::*;
@@ -118,4 +119,23 @@ async fn a_replica_that_packs_its_history_frees_it_and_its_watch_misses_nothing(
         assert!(watch.next().await.unwrap().events[0].kv.value == *value);
     }
     assert!(contents(&stores[1].snapshot()) == contents(&stores[2].snapshot()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_leaders_timeline_leaves_its_state_unloaded_and_notes_the_next_write() {
+    let world = World::new(3);
+    let (_managers, stores) = three(&world).await;
+    let store = &stores[leader(&stores).await];
+    unload_all(&stores).await;
+    let clock = Arc::new(wheelhouse_base::ManualClock::default());
+    let (timeline, revision) = (Timeline::new(clock.clone()), store.applied_revision());
+    let mut following = timeline.follow(store);
+    assert!(futures::poll!(&mut following).is_pending());
+    assert!(store.snapshot_if_loaded().is_none());
+
+    clock.advance(Duration::from_secs(10));
+    store.commit(put("/k/a", "1")).await.unwrap();
+    tokio::time::timeout(Duration::from_secs(1), following).await.unwrap_err();
+    clock.advance(Duration::from_secs(10));
+    assert_eq!(timeline.time_of(revision + 1).since(timeline.time_of(revision)), Duration::from_secs(10));
 }
