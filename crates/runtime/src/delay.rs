@@ -4,12 +4,10 @@
 
 use std::time::Duration;
 
-use tokio::time::Instant;
-
-use crate::{Metrics, Stop};
+use crate::{Metrics, Stop, ticks};
 
 /// Short enough to catch a stall that clients notice, long enough to cost an idle process almost nothing.
-const INTERVAL: Duration = Duration::from_millis(100);
+const INTERVAL: Duration = Duration::from_millis(200);
 
 const BOUNDS: &[f64] = &[0.005, 0.02, 0.05, 0.1, 0.25, 0.5, 1.0, 2.0, 5.0];
 
@@ -17,7 +15,7 @@ const BOUNDS: &[f64] = &[0.005, 0.02, 0.05, 0.1, 0.25, 0.5, 1.0, 2.0, 5.0];
 pub async fn measure(metrics: Metrics, runtime: &'static str, mut stop: Stop) {
     let delays = metrics.histogram("wheelhouse_runtime_delay_seconds", "How late a timer's task ran.", BOUNDS, &[("runtime", runtime)]);
     loop {
-        let due = Instant::now() + INTERVAL;
+        let due = ticks::next(INTERVAL);
         if stop.or(tokio::time::sleep_until(due)).await.is_none() {
             return;
         }

@@ -4,7 +4,8 @@
 //! main: parse flags -> telemetry::init -> Tasks (one tree, one stop) -> services -> shutdown::requested -> Tasks::stop
 //! ```
 //!
-//! Nothing here is global but the log subscriber, which the `tracing` crate wants to be, and what a thread knows about the task that it polls.
+//! Nothing here is global but the log subscriber, which the `tracing` crate wants to be, the origin of the [`ticks`], and what a thread
+//! knows about the task that it polls.
 
 pub mod boxed;
 pub mod budget;
@@ -33,6 +34,7 @@ pub mod status_server;
 mod system_authorities;
 pub mod tasks;
 pub mod telemetry;
+pub mod ticks;
 pub mod tls;
 mod trace_collector;
 pub mod trace_context;

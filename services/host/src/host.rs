@@ -468,7 +468,7 @@ impl Host {
 
     /// Notices a disk that fills up or empties while no replica changes, until stopped.
     pub async fn watch_disk(self: Arc<Self>, mut stop: Stop) {
-        while stop.or(tokio::time::sleep(DISK_LOOK)).await.is_some() {
+        while stop.or(wheelhouse_runtime::ticks::tick(DISK_LOOK)).await.is_some() {
             let full = self.groups.disk().is_low_on_space();
             self.vitals.send_if_modified(|v| std::mem::replace(&mut v.disk_full, full) != full);
         }

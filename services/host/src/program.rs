@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use wheelhouse_base::{Clock, SystemClock};
-use wheelhouse_runtime::telemetry;
+use wheelhouse_runtime::{telemetry, ticks};
 
 use crate::backup::{export, recover};
 use crate::config::{Cli, Command, CredentialKind, Identity};
@@ -15,6 +15,7 @@ use crate::{init, join, process, store_only, token};
 pub async fn run(cli: Cli) -> anyhow::Result<()> {
     let format = cli.log_format.parse().map_err(anyhow::Error::msg).context("--log-format")?;
     let _telemetry = telemetry::init("wheelhouse-host", format)?;
+    ticks::align();
     match cli.command {
         None if cli.store_only.store_only => store_only::run(&cli.store_only).await,
         None => anyhow::bail!("missing command; see `wheelhouse-host --help`"),

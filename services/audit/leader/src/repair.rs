@@ -12,7 +12,7 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 use wheelhouse_access::audit::{Entry, Receipt};
 use wheelhouse_apiserver::audit::Committed;
 use wheelhouse_audit_log::Reader;
@@ -20,6 +20,7 @@ use wheelhouse_backup::keys::{self, FOUNDED, Founded};
 use wheelhouse_base::{Backoff, Revision, Timestamp};
 use wheelhouse_kinds::fleet::cluster::backup::OriginKind;
 use wheelhouse_mvcc::Snapshot;
+use wheelhouse_runtime::ticks::tick;
 
 use crate::checklist::{Checklist, Checkpoint, Write};
 use crate::{Leading, Owner};
@@ -105,7 +106,7 @@ impl Leading {
             };
             if occasion == Occasion::Writes {
                 watch = None;
-                sleep(pause).await;
+                tick(pause).await;
             }
         }
     }

@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_runtime::Stop;
+use wheelhouse_runtime::ticks::tick;
 
 use super::renewal::Renewal;
 use crate::host::Host;
@@ -56,7 +57,7 @@ pub(crate) async fn watch(host: Arc<Host>, witness: Arc<Witness>, renewal: Renew
             if wrong_by.is_some() {
                 host.groups.hand_over().await;
             }
-            tokio::time::sleep(INTERVAL).await;
+            tick(INTERVAL).await;
         };
         if stop.or(pause).await.is_none() {
             return;

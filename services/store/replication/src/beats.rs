@@ -7,6 +7,7 @@ use tokio::time::Instant;
 use wheelhouse_base::HostName;
 use wheelhouse_rocks::GroupId;
 use wheelhouse_rocks::codec::Writer;
+use wheelhouse_runtime::ticks::tick;
 
 use crate::liveness::{self, Verdict};
 use crate::peers::{BEAT, Peers, VERSION};
@@ -101,7 +102,7 @@ impl Peers {
 
 /// Sends the beats and looks who is silent, once per host.
 pub async fn run(peers: Weak<Peers>, mut stop: wheelhouse_runtime::Stop) {
-    while stop.or(tokio::time::sleep(liveness::BEAT)).await.is_some() {
+    while stop.or(tick(liveness::BEAT)).await.is_some() {
         let Some(peers) = peers.upgrade() else { return };
         let (verdicts, hosts) = {
             let mut detector = peers.detector.lock();

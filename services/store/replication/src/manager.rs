@@ -14,6 +14,7 @@ use tokio::time::Instant;
 use wheelhouse_base::{Clock, ClusterId, HostName, ReplicaId};
 use wheelhouse_rocks::{DataKey, DiskError, Expect, GroupId, HostDisk, OpenGroupError};
 use wheelhouse_runtime::boxed::BoxFuture;
+use wheelhouse_runtime::ticks::tick;
 use wheelhouse_runtime::{Metrics, Tasks};
 
 use crate::agenda::Agenda;
@@ -149,7 +150,7 @@ impl GroupManager {
         manager.peers.tell(Arc::downgrade(&judged));
         let (weak, mut stop) = (Arc::downgrade(&manager), manager.tasks.stop_signal());
         manager.tasks.spawn("maintenance", async move {
-            while stop.or(tokio::time::sleep(maintain::INTERVAL)).await.is_some() {
+            while stop.or(tick(maintain::INTERVAL)).await.is_some() {
                 let Some(manager) = weak.upgrade() else { return };
                 manager.want_hosts();
                 manager.peers.advertise(manager.disk.pressure());

@@ -5,10 +5,10 @@
 
 use std::cell::Cell;
 use std::convert::Infallible;
-use std::sync::LazyLock;
 use std::time::Duration;
 
 use openraft::{AsyncRuntime, Instant as _, OptionalSend, TokioRuntime};
+use wheelhouse_runtime::ticks;
 
 use crate::timing::TICK_SLACK;
 
@@ -66,13 +66,10 @@ impl AsyncRuntime for Runtime {
     }
 
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(deadline: Self::Instant, future: F) -> Self::Timeout<R, F> {
-        static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
-        // A simulation must not depend on the time at which its process started.
-        if SEED.get().is_some() {
-            return TokioRuntime::timeout_at(deadline, future);
-        }
-        // Raft waits here for its next heartbeat and its election timeout.
-        TokioRuntime::timeout_at(coalesce(deadline, Instant::now(), *ORIGIN), future)
+        // Raft waits here for its next heartbeat and its election timeout. Heartbeats that leave together share a packet.
+        let (now, wait) = (tokio::time::Instant::now(), deadline.saturating_duration_since(Instant::now()));
+        let slack = if wait < TICK_SLACK / 2 { Duration::ZERO } else { ticks::round_up(now + wait, TICK_SLACK) - (now + wait) };
+        TokioRuntime::timeout_at(deadline + slack, future)
     }
 
     fn is_panic(error: &Self::JoinError) -> bool {
@@ -100,18 +97,6 @@ impl AsyncRuntime for Runtime {
     {
         self.0.block_on(future)
     }
-}
-
-/// Moves a tick to the next multiple of [`TICK_SLACK`] after `origin`. Waking a thread costs more
-/// than a tick, and heartbeats that leave together share a packet.
-///
-/// A near deadline stays exact.
-fn coalesce(deadline: Instant, now: Instant, origin: Instant) -> Instant {
-    if deadline < now + TICK_SLACK / 2 {
-        return deadline;
-    }
-    let nanos = (deadline - origin).as_nanos();
-    deadline + Duration::from_nanos((nanos.next_multiple_of(TICK_SLACK.as_nanos()) - nanos) as u64)
 }
 
 /// The thread's generator, or a seeded one.
@@ -154,18 +139,5 @@ impl rand::TryRng for Random {
             chunk.copy_from_slice(&value[..chunk.len()]);
         }
         Ok(())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn ticks_share_their_deadlines_and_short_sleeps_stay_exact() {
-        let origin = Instant::now();
-        let at = |millis: u64| origin + Duration::from_millis(millis);
-        let deadlines = [1011, 1051, 1099, 1100, 1101].map(|millis| coalesce(at(millis), at(1010), origin));
-        assert_eq!(deadlines, [1011, 1100, 1100, 1100, 1150].map(at));
     }
 }

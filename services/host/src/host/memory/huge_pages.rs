@@ -11,6 +11,7 @@ use std::time::Duration;
 use rustix::thread::disable_transparent_huge_pages;
 use tikv_jemalloc_ctl::{Access, AsName};
 use wheelhouse_runtime::Stop;
+use wheelhouse_runtime::ticks::tick;
 
 pub use super::allocators::prepare;
 use super::allocators::{JEMALLOC_SETTINGS, JEMALLOC_VARIABLE};
@@ -33,7 +34,7 @@ pub(crate) async fn follow(host: Arc<Host>, mut stop: Stop) {
     let may_keep = std::env::var_os(JEMALLOC_VARIABLE).is_some_and(|settings| settings == JEMALLOC_SETTINGS)
         && std::fs::read_to_string(KERNEL_MODE).is_ok_and(|mode| !mode.contains("[never]"));
     let mut is_on = false;
-    while stop.or(tokio::time::sleep(INTERVAL)).await.is_some() {
+    while stop.or(tick(INTERVAL)).await.is_some() {
         let nodes = host.running().values().map(|replica| replica.meters.nodes()).max().unwrap_or(0);
         let was_on = is_on;
         is_on = are_worthwhile(nodes, measure::resident(), host.memory.limit, was_on);

@@ -16,6 +16,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
+use wheelhouse_runtime::ticks::tick;
 use wheelhouse_runtime::{Metrics, Stop};
 
 use self::policy::Level;
@@ -119,7 +120,7 @@ pub(crate) async fn guard(host: Arc<Host>, mut stop: Stop) {
     // When a replica was last stopped, and the resident memory then.
     let mut last_stop: Option<(Instant, u64)> = None;
     let mut pause = INTERVAL;
-    while stop.or(tokio::time::sleep(pause)).await.is_some() {
+    while stop.or(tick(pause)).await.is_some() {
         let used = measure::resident();
         pause = if used + AMPLE_BYTES < memory.limit / 2 { 5 * INTERVAL } else { INTERVAL };
         let before = *memory.level.lock();

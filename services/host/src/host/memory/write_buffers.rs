@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use wheelhouse_runtime::Stop;
+use wheelhouse_runtime::ticks::tick;
 
 use crate::host::Host;
 
@@ -22,7 +23,7 @@ const QUIET_GROWTH: u64 = 256 << 10;
 /// Runs until stopped.
 pub(crate) async fn release(host: Arc<Host>, mut stop: Stop) {
     let (disk, mut before, mut compared) = (host.groups.disk(), 0, Instant::now());
-    while stop.or(tokio::time::sleep(PRESSURE_INTERVAL)).await.is_some() {
+    while stop.or(tick(PRESSURE_INTERVAL)).await.is_some() {
         let bytes = disk.buffered_bytes();
         // On a large host, the memtables are too small a share to be worth early flushes.
         let mut is_due = host.vitals.borrow().memory_pressure && bytes >= host.memory.limit() / 50;

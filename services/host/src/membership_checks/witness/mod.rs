@@ -29,7 +29,7 @@ use tokio::sync::{Notify, watch};
 use tokio_rustls::client::TlsStream;
 use wheelhouse_base::{Clock, HostName, SystemClock, Timestamp};
 use wheelhouse_rocks::HostDisk;
-use wheelhouse_runtime::Stop;
+use wheelhouse_runtime::{Stop, ticks};
 
 use self::ledger::{Ledger, Report};
 use crate::directory::{Directory, HostFile};
@@ -208,7 +208,7 @@ impl Witness {
             loop {
                 for _ in 0..ROUNDS_PER_SAVE {
                     // A timeout is the usual end of the pause.
-                    let _ = tokio::time::timeout(INTERVAL, self.new_caller.notified()).await;
+                    let _ = tokio::time::timeout_at(ticks::next(INTERVAL), self.new_caller.notified()).await;
                     self.round(&mut links, &vitals).await;
                 }
                 is_save_due.notify_one();
