@@ -66,6 +66,10 @@ const ROLE_PAUSE: Duration = Duration::from_millis(500);
 /// A replica that has had no leader for so long ends its watches: an election is over by then, and who goes on watching may hear nothing for ever.
 const WITHOUT_LEADER: Duration = Duration::from_secs(3);
 
+/// A new leader's controllers read every object, in polls of tens of milliseconds. A lane that is held back would pause ten times as long
+/// for each, and the cluster's clients would see that as part of the failover. So it does not pause for this long.
+const TAKEOVER: Duration = Duration::from_secs(2);
+
 /// Between attempts to prove that a started replica has caught up.
 const CATCH_UP_PAUSE: Duration = Duration::from_millis(50);
 
@@ -451,6 +455,7 @@ async fn watch_over(host: Arc<Host>, replica: Arc<Replica>, state: watch::Sender
             leading = None;
         }
         if now.here && leading.is_none() {
+            replica.meters.cpu.iter().for_each(|budget| budget.excuse_from_pauses(TAKEOVER));
             let tasks = Tasks::with_budget(format!("{} leader", replica.id), replica.tasks.budget());
             replica.audit.lead(now.term, &tasks);
             let context = LeaderContext { host: Arc::clone(&host), replica: Arc::clone(&replica), term: now.term };

@@ -71,6 +71,8 @@ struct Cluster {
     as_neighbour: RecentWork,
     /// Until then one of its budgets is in a lane, and the cluster is not a neighbour.
     busy_until: AtomicU64,
+    /// Polls that begin before then do not make their lane pause.
+    excused_until: AtomicU64,
 }
 
 impl CpuBudget {
@@ -101,6 +103,13 @@ impl CpuBudget {
     /// Charges for work outside the cluster's tasks, which is not timed.
     pub fn charge_estimate(&self, time: Duration) {
         self.charge(self.0.lanes.now(), nanos(time));
+    }
+
+    /// For `time`, the polls of all the cluster's budgets do not make their lane pause. They are still charged, and keep the lane's priority.
+    ///
+    /// It is for work that the cluster's clients have not caused, and that they would wait for many times over.
+    pub fn excuse_from_pauses(&self, time: Duration) {
+        self.0.cluster.excused_until.fetch_max(self.0.lanes.now().saturating_add(nanos(time)), Ordering::Relaxed);
     }
 
     /// Everything that was charged so far.
@@ -165,7 +174,9 @@ impl CpuBudget {
             lanes.headroom.forget_neighbour(&cluster.as_neighbour);
         }
         lanes.occupy(place, later(before));
-        lanes.charge(place, now, time, millicores);
+        if now.saturating_sub(time) >= cluster.excused_until.load(Ordering::Relaxed) {
+            lanes.charge(place, now, time, millicores);
+        }
     }
 
     /// Where the cluster's tasks belong at `now`.
@@ -358,6 +369,24 @@ mod tests {
         budget.charge(0, 5000 * MILLISECOND);
         assert_eq!([0, 900, 901].map(|millis| budget.place(millis * MILLISECOND)), [1, 1, SHARED]);
         assert_eq!(budget.used(), Duration::from_millis(5050));
+    }
+
+    #[tokio::test]
+    async fn an_excused_cluster_does_not_pause_for_a_long_poll_until_its_time_is_up() {
+        let [first, neighbour] = budgets();
+        let (lanes, second) = (Arc::clone(&first.0.lanes), first.second());
+        lanes.headroom.fix_allowance(100);
+        first.excuse_from_pauses(Duration::from_secs(3600));
+        let pauses_after_a_poll_at = |budget: &CpuBudget, seconds| {
+            let now = nanos(Duration::from_secs(seconds));
+            budget.charge(now, 100 * MILLISECOND);
+            let place = budget.place(now);
+            budget.charge(now, 50 * MILLISECOND);
+            lanes.is_paused(place, now + 400 * MILLISECOND)
+        };
+        assert_eq!([&first, &second, &neighbour].map(|budget| pauses_after_a_poll_at(budget, 1000)), [false, false, true]);
+        assert!(pauses_after_a_poll_at(&first, 7200));
+        assert_eq!(first.used(), Duration::from_millis(300));
     }
 
     #[tokio::test]
