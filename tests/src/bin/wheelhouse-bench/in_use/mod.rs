@@ -35,8 +35,6 @@ struct Shape {
     name: &'static str,
     clusters: usize,
     is_typical: bool,
-    /// From the last cluster's installation to the measurement.
-    settled: Duration,
     measured: Duration,
 }
 
@@ -47,15 +45,17 @@ struct Fleet<'a> {
     catalog: Catalog,
     operators: Operators,
     nodes: Vec<Hollow>,
+    /// From the last cluster's installation until it is at rest.
+    settling: Duration,
 }
 
 pub fn run(runtime: &Runtime) -> Result<()> {
-    measure(runtime, &Shape { name: "in_use", clusters: 10, is_typical: false, settled: SETTLE, measured: Duration::from_secs(60) })
+    measure(runtime, &Shape { name: "in_use", clusters: 10, is_typical: false, measured: Duration::from_secs(60) })
 }
 
 /// Its figures cover one period of the leases' uploads.
 pub fn run_typical(runtime: &Runtime) -> Result<()> {
-    measure(runtime, &Shape { name: "typical", clusters: 50, is_typical: true, settled: typical::PACKING_TIME, measured: Duration::from_secs(360) })
+    measure(runtime, &Shape { name: "typical", clusters: 50, is_typical: true, measured: Duration::from_secs(360) })
 }
 
 fn measure(runtime: &Runtime, shape: &Shape) -> Result<()> {
@@ -69,20 +69,21 @@ fn measure(runtime: &Runtime, shape: &Shape) -> Result<()> {
         Operator::of(&service)?.lift_quotas().await?;
         account.create_at_once(&(0..count).map(cluster_name).collect::<Vec<_>>()).await?;
         let catalog = Catalog::read(&account.connection(&cluster_name(0)).await?.client()?).await?;
-        let mut fleet = Fleet { shape, account: &account, catalog, operators: Operators::default(), nodes: Vec::new() };
+        let mut fleet = Fleet { shape, account: &account, catalog, operators: Operators::default(), nodes: Vec::new(), settling: SETTLE };
 
         let mut before = process::memory(&data)?.pss as f64;
         let bytes = fleet.put_to_use(0).await?;
         figure("definitions", bytes as f64 / MIB, "MiB of JSON in the first cluster");
         // Identical clusters share what the first one has compiled. Typical ones differ, so all of them count.
         if !shape.is_typical {
-            fleet.operators.work(shape.settled).await?;
+            fleet.operators.work(fleet.settling).await?;
             before = process::memory(&data)?.pss as f64;
         }
         for cluster in 1..count {
             fleet.put_to_use(cluster).await.with_context(|| format!("filling cluster {cluster}"))?;
+            eprintln!("{}: {} of {count} clusters are in use, and settle in {:?}", shape.name, cluster + 1, fleet.settling);
         }
-        fleet.operators.work(shape.settled).await?;
+        fleet.operators.work(fleet.settling).await?;
 
         let (requests, cpu, started) = (Requests::of(&service), process::cpu(&data)?, Instant::now());
         fleet.operators.work(shape.measured).await?;
@@ -121,7 +122,7 @@ impl Fleet<'_> {
         }
         if self.shape.is_typical {
             self.nodes.push(typical::fill(self.account, &name, &client).await?);
-            typical::age(&client).await?;
+            self.settling = typical::age(&client).await?;
         } else {
             load::all(1, DEPLOYMENTS, |number| deploy(&client, number, 0)).await?;
         }

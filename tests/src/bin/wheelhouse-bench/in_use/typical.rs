@@ -25,14 +25,21 @@ const REVISIONS_OF_RELEASE: u64 = 3;
 /// Helm stores gzip in base64, so a release does not compress beyond that.
 const RELEASE_BYTES: usize = 40_000;
 
-/// The most revisions that a history keeps. Five leases make them in eleven hours.
-const HISTORY: usize = 100_000;
+/// The most revisions that a history keeps, unless it reaches its size first. Five leases make them in eleven hours.
+const HISTORY: u32 = 100_000;
+
+/// Renewals between two checks whether the history is full.
+const AGEING_STEP: u32 = 4000;
 
 /// The leases that fill the history. With only the operators' five, that would take minutes for each cluster.
 const AGEING_LEASES: usize = 8 * CHOSEN;
 
-/// A replica packs its history as a trickle writes it, but needs this long for one that was written at once.
-pub const PACKING_TIME: Duration = Duration::from_secs(17 * 60);
+/// A replica packs this many revisions in a pass. The passes are 20 s apart, and take about a second with 50 clusters.
+const PACKED_IN_PASS: u32 = 2048;
+const PACKING_PASS: Duration = Duration::from_secs(21);
+
+/// A replica skips up to this many passes after a burst.
+const SKIPPED_PASSES: u32 = 4;
 
 /// Fills a cluster. Its nodes live until the result is dropped.
 pub async fn fill(account: &Account, name: &str, client: &Client) -> Result<Hollow> {
@@ -44,15 +51,29 @@ pub async fn fill(account: &Account, name: &str, client: &Client) -> Result<Holl
     Ok(nodes)
 }
 
-/// Renews leases without pauses, until they fill the history.
-pub async fn age(client: &Client) -> Result<()> {
+/// Renews leases without pauses, until the history holds nothing else. Returns how long the replicas need to pack it: they keep up with a
+/// trickle, but not with this.
+pub async fn age(client: &Client) -> Result<Duration> {
+    const NAMESPACES: &str = "/api/v1/namespaces?limit=1";
+    let before: Value = client.read(NAMESPACES).await?;
+    let revision = before["metadata"]["resourceVersion"].as_str().context("the list has no resourceVersion")?;
+    let at_start = format!("{NAMESPACES}&resourceVersion={revision}&resourceVersionMatch=Exact");
     let renewals = async |operator| {
-        for _ in 0..HISTORY / AGEING_LEASES {
+        for _ in 0..AGEING_STEP as usize / AGEING_LEASES {
             operators::renew(client, operator).await?;
         }
         anyhow::Ok(())
     };
-    futures::future::try_join_all((0..AGEING_LEASES).map(renewals)).await.map(drop)
+    let mut written = 0;
+    while written < HISTORY {
+        futures::future::try_join_all((0..AGEING_LEASES).map(renewals)).await?;
+        written += AGEING_STEP;
+        match client.read::<Value>(&at_start).await {
+            Err(error) if error.is_gone() => break,
+            kept => drop(kept?),
+        }
+    }
+    Ok(PACKING_PASS * (written.div_ceil(PACKED_IN_PASS) + SKIPPED_PASSES))
 }
 
 async fn bound_pods(client: &Client) -> Result<Vec<Value>> {
