@@ -17,6 +17,9 @@ pub(super) const JEMALLOC_SETTINGS: &str = "thp:always,metadata_thp:always";
 /// returned at once. Fixing it also fixes the threshold for trimming, whose default is too small.
 const GLIBC_SETTINGS: [(&str, &str); 2] = [("MALLOC_MMAP_THRESHOLD_", "262144"), ("MALLOC_TRIM_THRESHOLD_", "4194304")];
 
+/// Marks the new process. glibc removes its own settings from the environment of a program that has file capabilities.
+const RESTARTED: (&str, &str) = ("_WHEELHOUSE_RESTARTED", "1");
+
 /// Replaces the process with one that has each setting which the operator has not given. Call it before any thread starts.
 ///
 /// It returns in that new process, if no setting is missing, or after a failure, which leaves the allocators with their defaults.
@@ -29,13 +32,16 @@ pub fn prepare() {
     }
     let mut arguments = std::env::args_os();
     let error = match std::env::current_exe() {
-        Ok(program) => Command::new(program).arg0(arguments.next().unwrap_or_default()).args(arguments).envs(settings).exec(),
+        Ok(program) => Command::new(program).arg0(arguments.next().unwrap_or_default()).args(arguments).envs(settings).envs([RESTARTED]).exec(),
         Err(error) => error,
     };
     eprintln!("warning: failed to restart with the allocators' settings; the host takes more memory, and large clusters more CPU time: {error}");
 }
 
 fn missing(is_set: impl Fn(&str) -> bool, controls_huge_pages: bool) -> Vec<(&'static str, &'static str)> {
+    if is_set(RESTARTED.0) {
+        return Vec::new();
+    }
     let jemalloc = controls_huge_pages.then_some((JEMALLOC_VARIABLE, JEMALLOC_SETTINGS));
     GLIBC_SETTINGS.into_iter().chain(jemalloc).filter(|(name, _)| !is_set(name)).collect()
 }
@@ -56,10 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn the_new_process_does_not_restart() {
-        for controls_huge_pages in [false, true] {
-            let given = missing(|_| false, controls_huge_pages);
-            assert_eq!(missing(|name| given.iter().any(|(set, _)| *set == name), controls_huge_pages), []);
-        }
+    fn the_new_process_does_not_restart_even_if_it_lost_its_settings() {
+        assert_eq!(missing(|name| name == RESTARTED.0, true), []);
     }
 }
