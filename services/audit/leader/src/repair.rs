@@ -12,7 +12,7 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use wheelhouse_access::audit::{Entry, Receipt};
 use wheelhouse_apiserver::audit::Committed;
 use wheelhouse_audit_log::Reader;
@@ -106,7 +106,8 @@ impl Leading {
             };
             if occasion == Occasion::Writes {
                 watch = None;
-                tick(pause).await;
+                // A retry waits its whole backoff.
+                if pause == PAUSE.first { tick(pause) } else { sleep(pause) }.await;
             }
         }
     }

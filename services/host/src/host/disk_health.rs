@@ -18,9 +18,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rustix::process::{Signal, getpid, kill_process};
+use tokio::time::{Instant, sleep_until};
 use wheelhouse_rocks::HostDisk;
-use wheelhouse_runtime::Stop;
-use wheelhouse_runtime::ticks::tick;
+use wheelhouse_runtime::{Stop, ticks};
 
 pub use self::verdict::DiskState;
 pub(crate) use self::verdict::{Peers, Thresholds};
@@ -43,7 +43,7 @@ pub(crate) async fn watch(host: Arc<Host>, witness: Arc<Witness>, thresholds: Th
 pub(crate) async fn kill_if_hung(disk: &HostDisk, thresholds: Thresholds) {
     let mut slowness = Slowness::new(thresholds);
     while !slowness.is_hung() {
-        tick(TICK).await;
+        until_next_sample().await;
         sample(disk, &mut slowness);
     }
     tracing::error!("disk hangs; exiting without closing the database, which the next start recovers");
@@ -75,8 +75,14 @@ async fn judge(host: &Host, witness: &Witness, thresholds: Thresholds) {
         host.serving.set_avoided(system_gives_way);
         host.audit.set_disk_slow(system_gives_way);
         publish(host, state);
-        tick(TICK).await;
+        until_next_sample().await;
     }
+}
+
+/// Skips a tick that closely follows a late sample, because each sample counts as a whole [`TICK`].
+async fn until_next_sample() {
+    let next = ticks::next(TICK);
+    sleep_until(if next < Instant::now() + TICK / 2 { next + TICK } else { next }).await;
 }
 
 fn sample(disk: &HostDisk, slowness: &mut Slowness) {

@@ -20,6 +20,7 @@ type Failure = Box<dyn std::error::Error + Send + Sync>;
 
 #[tokio::main(worker_threads = 2)]
 async fn main() -> Result<(), Failure> {
+    wheelhouse_runtime::ticks::align();
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let argument = |i: usize, default: &str| arguments.get(i).cloned().unwrap_or_else(|| default.to_owned());
     let (groups, seconds): (u64, u64) = (argument(0, "31").parse()?, argument(1, "20").parse()?);

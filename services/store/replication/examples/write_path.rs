@@ -27,6 +27,7 @@ const HOSTS: u16 = 3;
 type Failure = Box<dyn std::error::Error + Send + Sync>;
 
 fn main() -> Result<(), Failure> {
+    wheelhouse_runtime::ticks::align();
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     if arguments.first().is_some_and(|first| first == "host") {
         let threads = 2;
