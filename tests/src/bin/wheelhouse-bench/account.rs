@@ -193,11 +193,19 @@ impl Operator {
 
     /// Changes a setting of the cluster with this name.
     pub async fn set(&self, cluster: &str, setting: &str, value: &str) -> Result<()> {
+        self.patch(cluster, &json!({"metadata": {"annotations": {format!("settings.{}/{setting}", FLEET.0): value}}})).await
+    }
+
+    /// Sets the CPU budget of the cluster with this name. `None` restores the default.
+    pub async fn set_millicores(&self, cluster: &str, millicores: Option<u32>) -> Result<()> {
+        self.patch(cluster, &json!({"spec": {"limits": {"cpuMillicores": millicores}}})).await
+    }
+
+    async fn patch(&self, cluster: &str, patch: &Value) -> Result<()> {
         let all: Vec<Value> = self.client.api(FLEET.0, FLEET.1, "clusters", "").items(&ListOptions::default()).await?;
         let namespace = all.iter().find(|found| found["metadata"]["name"] == cluster).and_then(|found| found["metadata"]["namespace"].as_str());
         let clusters = self.client.api(FLEET.0, FLEET.1, "clusters", namespace.with_context(|| format!("there is no cluster {cluster}"))?);
-        let patch = json!({"metadata": {"annotations": {format!("settings.{}/{setting}", FLEET.0): value}}});
-        clusters.patch::<Value>(cluster, "", PatchKind::Merge, "", &patch).await?;
+        clusters.patch::<Value>(cluster, "", PatchKind::Merge, "", patch).await?;
         Ok(())
     }
 

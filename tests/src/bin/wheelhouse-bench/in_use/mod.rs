@@ -28,6 +28,8 @@ const DISTINCT: &str = "WHEELHOUSE_IN_USE_DISTINCT";
 
 /// Of a cluster without nodes. They have no replicas.
 const DEPLOYMENTS: u64 = 100;
+/// While a cluster is filled. With the default budget, it would be held back for the sake of those that are in use already.
+const FILLING_MILLICORES: u32 = 2000;
 const SETTLE: Duration = Duration::from_secs(60);
 const MIB: f64 = 1024.0 * 1024.0;
 
@@ -42,6 +44,7 @@ struct Shape {
 struct Fleet<'a> {
     shape: &'a Shape,
     account: &'a Account,
+    operator: Operator,
     catalog: Catalog,
     operators: Operators,
     nodes: Vec<Hollow>,
@@ -66,10 +69,11 @@ fn measure(runtime: &Runtime, shape: &Shape) -> Result<()> {
     let (account, data) = (Account::sign_up(&service, "bench")?, service.data());
     let figure = |what: &str, value: f64, unit: &str| Figure::new(format!("{}_{count}_clusters_{what}", shape.name), value, unit).print();
     runtime.block_on(async {
-        Operator::of(&service)?.lift_quotas().await?;
+        let operator = Operator::of(&service)?;
+        operator.lift_quotas().await?;
         account.create_at_once(&(0..count).map(cluster_name).collect::<Vec<_>>()).await?;
         let catalog = Catalog::read(&account.connection(&cluster_name(0)).await?.client()?).await?;
-        let mut fleet = Fleet { shape, account: &account, catalog, operators: Operators::default(), nodes: Vec::new(), settling: SETTLE };
+        let mut fleet = Fleet { shape, account: &account, operator, catalog, operators: Operators::default(), nodes: Vec::new(), settling: SETTLE };
 
         let mut before = process::memory(&data)?.pss as f64;
         let bytes = fleet.put_to_use(0).await?;
@@ -107,6 +111,7 @@ impl Fleet<'_> {
     /// Returns the size of the cluster's definitions.
     async fn put_to_use(&mut self, cluster: usize) -> Result<usize> {
         let name = cluster_name(cluster);
+        self.operator.set_millicores(&name, Some(FILLING_MILLICORES)).await?;
         let connection = self.account.connection(&name).await?;
         let client = connection.client()?;
         let mut installed = if self.shape.is_typical { self.catalog.choice(cluster) } else { self.catalog.common() };
@@ -126,6 +131,7 @@ impl Fleet<'_> {
         } else {
             load::all(1, DEPLOYMENTS, |number| deploy(&client, number, 0)).await?;
         }
+        self.operator.set_millicores(&name, None).await?;
         self.operators.start(&connection, self.shape.is_typical.then_some(&installed))?;
         Ok(installed.iter().map(|definition| definition.to_string().len()).sum())
     }

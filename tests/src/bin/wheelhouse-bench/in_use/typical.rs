@@ -54,10 +54,11 @@ pub async fn fill(account: &Account, name: &str, client: &Client) -> Result<Holl
 /// Renews leases without pauses, until the history holds nothing else. Returns how long the replicas need to pack it: they keep up with a
 /// trickle, but not with this.
 pub async fn age(client: &Client) -> Result<Duration> {
-    const NAMESPACES: &str = "/api/v1/namespaces?limit=1";
+    // Without pages, because a page would keep its revision readable.
+    const NAMESPACES: &str = "/api/v1/namespaces";
     let before: Value = client.read(NAMESPACES).await?;
     let revision = before["metadata"]["resourceVersion"].as_str().context("the list has no resourceVersion")?;
-    let at_start = format!("{NAMESPACES}&resourceVersion={revision}&resourceVersionMatch=Exact");
+    let at_start = format!("{NAMESPACES}?resourceVersion={revision}&resourceVersionMatch=Exact");
     let renewals = async |operator| {
         for _ in 0..AGEING_STEP as usize / AGEING_LEASES {
             operators::renew(client, operator).await?;
