@@ -68,8 +68,7 @@ impl AsyncRuntime for Runtime {
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(deadline: Self::Instant, future: F) -> Self::Timeout<R, F> {
         // Raft waits here for its next heartbeat and its election timeout. Heartbeats that leave together share a packet.
         let (now, wait) = (tokio::time::Instant::now(), deadline.saturating_duration_since(Instant::now()));
-        let slack = if wait < TICK_SLACK / 2 { Duration::ZERO } else { ticks::round_up(now + wait, TICK_SLACK) - (now + wait) };
-        TokioRuntime::timeout_at(deadline + slack, future)
+        TokioRuntime::timeout_at(deadline + slack(wait, ticks::round_up(now + wait, TICK_SLACK) - now), future)
     }
 
     fn is_panic(error: &Self::JoinError) -> bool {
@@ -97,6 +96,11 @@ impl AsyncRuntime for Runtime {
     {
         self.0.block_on(future)
     }
+}
+
+/// How much longer a timer waits to fire with the tick after it. A near deadline stays exact.
+fn slack(wait: Duration, until_tick: Duration) -> Duration {
+    if wait < TICK_SLACK / 2 { Duration::ZERO } else { until_tick - wait }
 }
 
 /// The thread's generator, or a seeded one.
@@ -139,5 +143,17 @@ impl rand::TryRng for Random {
             chunk.copy_from_slice(&value[..chunk.len()]);
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn far_deadlines_wait_for_the_tick_and_near_ones_stay_exact() {
+        let millis = Duration::from_millis;
+        let slacks = [(0, 40), (24, 40), (25, 40), (41, 90), (90, 90)].map(|(wait, tick)| slack(millis(wait), millis(tick)));
+        assert_eq!(slacks, [0, 0, 15, 49, 0].map(millis));
     }
 }
