@@ -31,6 +31,12 @@ const ASK_PERIOD: Duration = Duration::from_secs(10);
 
 pub struct Neighbours<'a> {
     client: &'a Client,
+    outage: Outage,
+}
+
+/// The checks in a row that have reached no neighbour.
+#[derive(Default)]
+struct Outage {
     streak: Streak,
     /// The finding, and when the neighbours' Nodes were read for it.
     last: Option<(Instant, Option<Finding>)>,
@@ -38,45 +44,56 @@ pub struct Neighbours<'a> {
 
 impl<'a> Neighbours<'a> {
     pub fn new(client: &'a Client) -> Self {
-        Self { client, streak: Streak::default(), last: None }
+        Self { client, outage: Outage::default() }
     }
 
     /// Finds nothing without a working namespace.
     pub async fn check(&mut self, namespace: Option<Arc<File>>, neighbours: &[NodeNetwork]) -> Option<Finding> {
-        let gateways: Vec<IpAddr> = neighbours.iter().filter_map(|node| node.pod_cidrs.first()?.gateway()).collect();
-        let is_cut_off = match namespace.filter(|_| !gateways.is_empty()) {
-            Some(namespace) => inside(namespace, move || !gateways.into_iter().any(answers)).await.unwrap_or(false),
-            None => false,
-        };
-        if !is_cut_off {
-            *self = Self::new(self.client);
+        self.outage.judge(|| is_cut_off(namespace.clone(), neighbours), |lasted| living(self.client, neighbours, lasted)).await
+    }
+}
+
+impl Outage {
+    async fn judge<C, L>(&mut self, is_cut_off: impl Fn() -> C, living: impl FnOnce(Duration) -> L) -> Option<Finding>
+    where
+        C: Future<Output = bool>,
+        L: Future<Output = anyhow::Result<Vec<String>>>,
+    {
+        if !is_cut_off().await {
+            *self = Self::default();
             return None;
         }
         let lasted = self.streak.fail();
         if lasted >= LASTING && self.last.as_ref().is_none_or(|(at, _)| at.elapsed() >= ASK_PERIOD) {
-            match self.living(neighbours, lasted).await {
-                Ok(names) => self.last = Some((Instant::now(), (!names.is_empty()).then(|| finding(&names)))),
-                // This machine may be offline as a whole.
-                Err(_) => *self = Self::new(self.client),
+            match living(lasted).await {
+                Ok(names) if is_cut_off().await => self.last = Some((Instant::now(), (!names.is_empty()).then(|| finding(&names)))),
+                // This machine may be offline as a whole, or have come back while it waited for the answer.
+                _ => *self = Self::default(),
             }
         }
         self.last.as_ref()?.1.clone()
     }
+}
 
-    /// The names of the neighbours that are known to be up.
-    async fn living(&self, neighbours: &[NodeNetwork], lasted: Duration) -> anyhow::Result<Vec<String>> {
-        let mut names = Vec::new();
-        for neighbour in neighbours {
-            let node: Option<Node> = timeout(API_TIMEOUT, self.client.api("", "v1", "nodes", "").find(&neighbour.name)).await??;
-            let conditions = node.and_then(|node| node.status?.conditions).unwrap_or_default();
-            let is_ready = conditions.iter().any(|condition| condition.type_ == "Ready" && condition.status == "True");
-            let addresses = neighbour.addresses.clone();
-            if is_ready && (lasted >= LASTING_IF_SILENT || tokio::task::spawn_blocking(move || addresses.into_iter().any(answers)).await?) {
-                names.push(neighbour.name.clone());
-            }
+async fn is_cut_off(namespace: Option<Arc<File>>, neighbours: &[NodeNetwork]) -> bool {
+    let gateways: Vec<IpAddr> = neighbours.iter().filter_map(|node| node.pod_cidrs.first()?.gateway()).collect();
+    let Some(namespace) = namespace.filter(|_| !gateways.is_empty()) else { return false };
+    inside(namespace, move || !gateways.into_iter().any(answers)).await.unwrap_or(false)
+}
+
+/// The names of the neighbours that are known to be up.
+async fn living(client: &Client, neighbours: &[NodeNetwork], lasted: Duration) -> anyhow::Result<Vec<String>> {
+    let mut names = Vec::new();
+    for neighbour in neighbours {
+        let node: Option<Node> = timeout(API_TIMEOUT, client.api("", "v1", "nodes", "").find(&neighbour.name)).await??;
+        let conditions = node.and_then(|node| node.status?.conditions).unwrap_or_default();
+        let is_ready = conditions.iter().any(|condition| condition.type_ == "Ready" && condition.status == "True");
+        let addresses = neighbour.addresses.clone();
+        if is_ready && (lasted >= LASTING_IF_SILENT || tokio::task::spawn_blocking(move || addresses.into_iter().any(answers)).await?) {
+            names.push(neighbour.name.clone());
         }
-        Ok(names)
     }
+    Ok(names)
 }
 
 /// A refusal has made the trip too: a node without kube-proxy has nothing on this port.
@@ -87,4 +104,34 @@ fn answers(address: IpAddr) -> bool {
 
 fn finding(names: &[String]) -> Finding {
     Finding { reason: "OtherNodesUnreachable", message: format!("pods cannot reach the pod network of {}; {PLAIN_ADVICE}", names.join(", ")) }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::*;
+
+    /// The finding of a lasting outage, whose neighbour is known to be up.
+    async fn judged(returns_while_asking: bool) -> Option<Finding> {
+        let (mut outage, cut_off) = (Outage::default(), Cell::new(true));
+        let is_cut_off = || std::future::ready(cut_off.get());
+        let living = |_| {
+            cut_off.set(!returns_while_asking);
+            std::future::ready(Ok(vec!["vm-2".to_owned()]))
+        };
+        assert_eq!(outage.judge(is_cut_off, living).await, None);
+        tokio::time::advance(LASTING).await;
+        outage.judge(is_cut_off, living).await
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_node_that_still_reaches_no_living_neighbour_names_them() {
+        assert_eq!(judged(false).await, Some(finding(&["vm-2".to_owned()])));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_node_whose_link_returns_while_it_asks_for_its_neighbours_has_no_fault() {
+        assert_eq!(judged(true).await, None);
+    }
 }
