@@ -66,7 +66,8 @@ impl Outage {
         let lasted = self.streak.fail();
         if lasted >= LASTING && self.last.as_ref().is_none_or(|(at, _)| at.elapsed() >= ASK_PERIOD) {
             match living(lasted).await {
-                Ok(names) if is_cut_off().await => self.last = Some((Instant::now(), (!names.is_empty()).then(|| finding(&names)))),
+                Ok(names) if names.is_empty() => self.last = Some((Instant::now(), None)),
+                Ok(names) if is_cut_off().await => self.last = Some((Instant::now(), Some(finding(&names)))),
                 // This machine may be offline as a whole, or have come back while it waited for the answer.
                 _ => *self = Self::default(),
             }
@@ -133,5 +134,19 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_node_whose_link_returns_while_it_asks_for_its_neighbours_has_no_fault() {
         assert_eq!(judged(true).await, None);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn dead_neighbours_are_tried_once_in_a_check() {
+        let (mut outage, tries) = (Outage::default(), Cell::new(0));
+        let is_cut_off = || {
+            tries.set(tries.get() + 1);
+            std::future::ready(true)
+        };
+        let living = |_| std::future::ready(Ok(Vec::new()));
+        assert_eq!(outage.judge(is_cut_off, living).await, None);
+        tokio::time::advance(LASTING).await;
+        assert_eq!(outage.judge(is_cut_off, living).await, None);
+        assert_eq!(tries.get(), 2);
     }
 }
