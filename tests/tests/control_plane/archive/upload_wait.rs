@@ -23,6 +23,7 @@ fn an_undo_a_clone_and_a_restore_reach_what_still_waits_for_its_upload() {
         service.operator().run(&["annotate", "cluster", "shop", "-n", &namespace, "--overwrite", &setting])
     };
     assert!(annotate("6m").err.contains("must be from 1s to 5m, or none"));
+    assert!(annotate("60").err.contains("must be a duration such as 90s, 5m, 8h or 30d, or none"));
     assert_ne!(tenant.run(&["cluster", "settings", "shop", "uploadWait=1s"]).code, 0);
     set(&shop, "kept", "1");
     until_archived(&service);

@@ -194,10 +194,15 @@ pub(super) fn validate(new: &Cluster, old: Option<&Cluster>, verdict: &mut Verdi
         let key = format!("{PREFIX}{name}");
         if is_cluster_field(name) {
             verdict.errors.push(FieldError::forbidden(&annotations.key(&key), format!("set spec.{name} instead")));
-        } else if let Some(rule) = Setting::named(name).and_then(|setting| setting.check(value).err()) {
+        } else if let Some(rule) = Setting::named(name).and_then(|setting| broken_rule(setting, value)) {
             verdict.errors.push(FieldError::invalid(&annotations.key(&key), Setting::text(value).as_str(), rule));
         }
     }
+}
+
+/// An annotation is typed as text, so its rule says more than its JSON type: `60` lacks a unit, not quotes.
+fn broken_rule(setting: &Setting, value: &Value) -> Option<String> {
+    setting.parse(&Setting::text(value)).err().or_else(|| setting.check(value).err())
 }
 
 /// The default of an unknown setting may be `true` or a list, so only an empty string counts for it.

@@ -79,7 +79,7 @@ fn switches_numbers_and_choices_ignore_blanks_and_case_but_cannot_be_empty() {
 fn durations_and_times_have_one_spelling() {
     let accepted = [("90m", json!("1h30m")), (" 24H ", json!("1d")), ("86401s", json!("1d1s")), ("Off", json!("none"))];
     let refused = ["", "90", "0s", "-1h", "1.5h", "1h 30m", "1M", "1w", "99999999999999999999d"];
-    assert_parses(&sample::AGE, &accepted, &refused, "must be a duration such as 90m, 8h or 30d, or none");
+    assert_parses(&sample::AGE, &accepted, &refused, "must be a duration such as 90s, 5m, 8h or 30d, or none");
     let accepted = [("2027-03-01", json!("2027-03-01T00:00:00Z")), ("2027-03-01T14:00:00+01:00", json!("2027-03-01T13:00:00Z"))];
     let error = "must be a time such as 2027-03-01 or 2027-03-01T14:00:00Z, or none";
     assert_parses(&sample::TIME, &accepted, &["", "2027-02-30", "2027-03-01T14:00:00", "tomorrow"], error);

@@ -58,7 +58,7 @@ impl SettingType for String {
 impl SettingType for Duration {
     /// `1M` is refused, because users may mean a month.
     fn parse(text: &str) -> Result<Self, String> {
-        super::duration(&text.to_ascii_lowercase()).filter(|_| !text.contains('M')).ok_or_else(|| "a duration such as 90m, 8h or 30d".into())
+        super::duration(&text.to_ascii_lowercase()).filter(|_| !text.contains('M')).ok_or_else(|| "a duration such as 90s, 5m, 8h or 30d".into())
     }
 
     fn to_json(&self) -> Value {
