@@ -180,12 +180,17 @@ fn last_error(log: &Path) -> Option<String> {
     file.seek(SeekFrom::Start(file.metadata().ok()?.len().saturating_sub(LOG_TAIL_BYTES))).ok()?;
     let mut tail = Vec::new();
     file.read_to_end(&mut tail).ok()?;
-    let tail = String::from_utf8_lossy(&tail);
-    let lines: Vec<&str> = tail.lines().filter(|line| !line.is_empty() && *line != "Caused by:").collect();
+    error_in(&String::from_utf8_lossy(&tail))
+}
+
+fn error_in(tail: &str) -> Option<String> {
+    // A refused flag is followed by these, which say nothing about the cause.
+    let is_advice = |line: &str| line.starts_with("Usage: ") || line.starts_with("For more information, try ");
+    let lines: Vec<&str> = tail.lines().filter(|line| !line.is_empty() && *line != "Caused by:" && !is_advice(line)).collect();
     // Causes and stack frames are indented below the error.
     let first = lines.iter().rposition(|line| !line.starts_with(' ') && *line != "Stack backtrace:")?;
     let report = lines[first..].iter().take_while(|line| **line != "Stack backtrace:");
-    Some(report.map(|line| line.trim().trim_start_matches("Error: ")).collect::<Vec<_>>().join(": "))
+    Some(report.map(|line| line.trim().trim_start_matches("Error: ").trim_start_matches("error: ")).collect::<Vec<_>>().join(": "))
 }
 
 fn log_path(logs: &Path, name: &str) -> PathBuf {
@@ -196,4 +201,23 @@ fn open_log(logs: &Path, name: &str) -> Result<std::fs::File, CliError> {
     std::fs::create_dir_all(logs).map_err(|error| CliError::file(logs, error))?;
     let path = log_path(logs, name);
     std::fs::OpenOptions::new().create(true).append(true).open(&path).map_err(|error| CliError::file(&path, error))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::error_in;
+
+    #[test]
+    fn the_reason_of_an_exit_is_the_last_error_with_its_causes() {
+        let log = "INFO starting\nError: cannot open the store\n\nCaused by:\n    No space left on device\n\nStack backtrace:\n   0: main\n";
+        assert_eq!(error_in(log).as_deref(), Some("cannot open the store: No space left on device"));
+    }
+
+    #[test]
+    fn the_reason_of_a_refused_flag_is_not_the_advice_after_it() {
+        let command = clap::Command::new("host").arg(clap::arg!(--wait <SECONDS>).value_parser(clap::value_parser!(u64).range(1..=300)));
+        let reason = |flag: &str| error_in(&command.clone().try_get_matches_from(["host", flag]).unwrap_err().to_string());
+        assert_eq!(reason("--wait=0").as_deref(), Some("invalid value '0' for '--wait <SECONDS>': 0 is not in 1..=300"));
+        assert_eq!(reason("--zone").as_deref(), Some("unexpected argument '--zone' found"));
+    }
 }
