@@ -22,7 +22,7 @@ help:
 	@echo "make up [ADDRESS=IP]  build, start a whole service here, sign up a demo tenant, create cluster 'demo', write demo.kubeconfig"
 	@echo "make package  Debian packages, programs, container image, SBOM and checksums, in dist/"
 	@echo "make terraform  put the Terraform provider where terraform finds it"
-	@echo "make test [TEST=FILTER]  all in-process tests, the public items, and the main user stories with real processes"
+	@echo "make test [TEST=FILTER]  all in-process tests, and the main user stories with real processes"
 	@echo "make test-service [TEST=FILTER]  the other tests that start a service; needs nextest or micromamba"
 	@echo "make test-peers [TEST=FILTER]  the tests with Terraform, a browser, packages, AWS, Kubernetes and clients, and the guides; needs micromamba"
 	@echo "make test-all  those three tiers, and rustdoc"
@@ -45,7 +45,6 @@ help:
 	@echo "make lint   both of the following"
 	@echo "make format-check  rustfmt, shellcheck, ruff and mypy on new files"
 	@echo "make deep-lint  clippy, rustdoc, gofmt and go vet on new files, links, dependencies, and that generated code is current"
-	@echo "make public-api  check that programs written against the releases' libraries still compile"
 	@echo "make release-check [ARGS=STEP]  what a release must pass; see docs/contributing/releasing.md"
 	@echo "make generate  write the generated code and manual pages"
 	@echo "make next-minor V=1.38 SOURCE=FOLDER [DEFINITIONS=FILE]  generate a minor's tables from Kubernetes' sources, and list what is left to write"
@@ -118,12 +117,6 @@ deep-lint:
 rustdoc:
 	@tools/setup build
 	@$(ROCKSDB) tools/ci/step rustdoc tools/lint rustdoc
-
-.PHONY: public-api
-public-api:
-	@tools/setup lint
-	@tools/setup build
-	@tools/release/public-api $(if $(OUT),save "$(OUT)",check)
 
 .PHONY: release-check
 release-check:

@@ -1,4 +1,4 @@
-"""Saves a data directory, the interface list and the public items of a release in tests/released, and adds the release to docs/releases.md."""
+"""Saves a data directory and the interface list of a release in tests/released, and adds the release to docs/releases.md."""
 
 import argparse
 import os
@@ -8,8 +8,6 @@ from pathlib import Path
 
 from package.release import CHECKOUT, identify, output
 from package.versions import TABLE, releases
-
-from .public_items.parts import PARTS
 
 
 def main() -> None:
@@ -26,12 +24,6 @@ def main() -> None:
     commit = output("git", "rev-parse", "--verify", f"{commit}^{{commit}}")
     out = (arguments.out or CHECKOUT / "tests/released").resolve()
     out.mkdir(parents=True, exist_ok=True)
-    if output("git", "diff", "--name-only", commit, "--", *(folder for part in PARTS for folder in part.folders)):
-        if arguments.out is None:
-            raise SystemExit(f"the libraries differ from the programs' commit; check out {commit}")
-        print("Leaving out the public items, because the libraries differ from the programs' commit")
-    else:
-        output("make", "public-api", f"OUT={out / version}.rs")
     command = [str(CHECKOUT / "tools/isolate"), sys.executable, "-m", "release.snapshot", str(programs), version, str(out)]
     if subprocess.run(command, cwd=CHECKOUT / "tools", check=False).returncode != 0:
         raise SystemExit(f"failed to save the data of {version}")

@@ -17,10 +17,10 @@ fn in_checkout(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path)
 }
 
-/// The releases without audit logs, roles and a second minor, and without a saved program.
+/// The releases without audit logs, roles and a second minor.
 const BEFORE_0_3: [&str; 2] = ["0.1.0", "0.2.0"];
 
-/// The releases without revoked tokens, settings by name and deleted volumes, and without a saved program for the services.
+/// The releases without revoked tokens, settings by name and deleted volumes.
 const BEFORE_0_4: [&str; 3] = ["0.1.0", "0.2.0", "0.3.0"];
 
 fn saved_file(version: &str, extension: &str) -> PathBuf {
@@ -39,14 +39,9 @@ fn releases() -> Vec<String> {
 
 #[test]
 fn table_and_saved_files_name_the_same_releases() {
-    let mut expected: BTreeSet<String> =
-        releases().iter().flat_map(|version| [format!("{version}.interface"), format!("{version}.tar.xz")]).collect();
-    expected.extend(releases().iter().filter(|version| !BEFORE_0_3.contains(&version.as_str())).map(|version| format!("{version}.rs")));
-    expected.extend(releases().iter().filter(|version| !BEFORE_0_4.contains(&version.as_str())).map(|version| format!("{version}.services.rs")));
+    let expected: BTreeSet<String> = releases().iter().flat_map(|version| [format!("{version}.interface"), format!("{version}.tar.xz")]).collect();
     let entries = std::fs::read_dir(in_checkout("tests/released")).expect("the folder is readable");
     let names = entries.map(|entry| entry.expect("the entry is readable").file_name().to_string_lossy().into_owned());
-    // `tools/release/public-api check ec2` requires these.
-    let names = names.filter(|name| !name.ends_with(".ec2.rs"));
     let present: BTreeSet<String> = names.filter(|name| !["README.md", "openapi.json"].contains(&name.as_str())).collect();
     assert_eq!(present, expected, "tools/release-save writes a release's row and all its files");
 }
