@@ -7,10 +7,6 @@ fn main() {
     println!("cargo::rerun-if-env-changed=WHEELHOUSE_COMMIT");
     let commit = std::env::var("WHEELHOUSE_COMMIT").ok().filter(|commit| !commit.is_empty()).or_else(checked_out_commit);
     println!("cargo::rustc-env=WHEELHOUSE_COMMIT={}", commit.as_deref().unwrap_or("unknown"));
-    // `tools/layout` needs the relocations to move the host's code. Only the profile `tuned` has this level.
-    if std::env::var("OPT_LEVEL").is_ok_and(|level| level == "3") {
-        println!("cargo::rustc-link-arg-bin=wheelhouse-host=-Wl,--emit-relocs");
-    }
 }
 
 fn checked_out_commit() -> Option<String> {

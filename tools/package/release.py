@@ -51,18 +51,6 @@ def identify(built: Path) -> tuple[str, str]:
     return match[1], match[2]
 
 
-def copy_stripped(program: Path, copy: Path) -> None:
-    """A program that `tools/layout` rewrote keeps its symbols.
-
-    GNU strip corrupts it and still succeeds. LLVM's moves its program headers to where Linux before 5.18 does not find them.
-    """
-    if ".note.bolt_info" in output("readelf", "--sections", "--wide", program):
-        copy.unlink(missing_ok=True)
-        shutil.copy(program, copy)
-    else:
-        output("strip", "-o", copy, program)
-
-
 def copy_foreign(built: Path, binaries: Path, commit: str) -> tuple[str, ...]:
     """Copies the programs for arm64, if there are any. They cannot run here, so their commit is looked up in their bytes."""
     shutil.rmtree(binaries / "aarch64", ignore_errors=True)
@@ -84,5 +72,5 @@ def prepare(built: Path, binaries: Path, gzip_level: int) -> Release:
     version = debian_version(version, commit, epoch, ancestors, os.environ.get("WHEELHOUSE_RELEASE"))
     binaries.mkdir(parents=True, exist_ok=True)
     for name in PROGRAMS:
-        copy_stripped(built / name, binaries / name)
+        output("strip", "-o", binaries / name, built / name)
     return Release(binaries, version, commit, epoch, output("dpkg", "--print-architecture"), gzip_level, copy_foreign(built, binaries, commit))
