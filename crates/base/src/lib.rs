@@ -11,6 +11,7 @@ mod ids;
 pub mod limits;
 mod moment;
 pub mod phrases;
+pub mod release;
 pub mod routes;
 pub mod tunnel;
 
