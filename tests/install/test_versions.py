@@ -49,10 +49,10 @@ class Versions(unittest.TestCase):
         with self.assertRaisesRegex(SystemExit, "was released from commit 4f0e786ccc"):
             debian_version("0.2.0", "abcdef0123", 1, 1, "0.2.0")
 
-    def test_each_format_names_a_known_release_and_one_commit(self) -> None:
-        section = (CHECKOUT / "docs/upgrade.md").read_text().partition("\n## Formats\n")[2].partition("\n## ")[0]
+    def test_each_format_names_a_known_release(self) -> None:
+        section = (CHECKOUT / "docs/contributing/formats.md").read_text().partition("\n## Formats\n")[2].partition("\n## ")[0]
         rows = [line for line in section.splitlines() if line.startswith("|")][2:]
         self.assertTrue(rows)
         known = "|".join(map(re.escape, [*releases(), COMING]))
         for row in rows:
-            self.assertRegex(row, rf"\| ({known}) \| [0-9a-f]{{7,}} \|$")
+            self.assertRegex(row, rf"\| ({known}) \|$")
