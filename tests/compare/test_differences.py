@@ -111,5 +111,6 @@ class ReportTest(unittest.TestCase):
         self.assertEqual(intended.load(35, 36), [rule for rule in intended.load(34, 36) if rule.before != 35])
 
     def test_every_rule_is_documented(self) -> None:
-        page = (Path(__file__).parents[2] / "docs/tenant/compatibility.md").read_text()
+        docs = Path(__file__).parents[2] / "docs"
+        page = (docs / "reference/differences.md").read_text() + (docs / "contributing/conformance.md").read_text()
         self.assertEqual([rule.name for rule in intended.load(34) if f"`{rule.name}`" not in page], [])

@@ -17,6 +17,6 @@ class RuleTest(unittest.TestCase):
         self.assertIsNone(explain({"all": {"accepts": [""]}}, "certificate: a", REFUSED, "accepted"))
 
     def test_every_rule_is_documented(self) -> None:
-        page = (Path(__file__).parents[2] / "docs/tenant/compatibility.md").read_text()
+        page = (Path(__file__).parents[2] / "docs/reference/differences.md").read_text()
         rules = tomllib.loads((Path(__file__).parent / "inputs/known.toml").read_text())
         self.assertEqual([name for name in rules if f"`{name}`" not in page], [])

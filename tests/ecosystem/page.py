@@ -17,7 +17,7 @@ _HEAD = """# Programs that run on a cluster
 
 [`make ecosystem`](../contributing/ecosystem.md) runs each program on a new service, with its default settings and the kubeconfig that
 `wheelhouse cluster kubeconfig` prints, unless its row says otherwise. The clients use a service on loopback.
-[Kubeconfigs](tenant/accounts.md#kubeconfigs) lists the flags that they need where clusters share an address.
+[Kubeconfigs](../tenant/clusters.md#kubeconfigs) lists the flags that they need where clusters share an address.
 
 Argo CD and the programs below it run in pods from their own manifests. The suite builds the images, so the published ones are untested.
 

@@ -90,7 +90,7 @@ class Packages(unittest.TestCase):
             self.completions_and_man_pages_are_installed()
             self.an_upgrade_keeps_the_configuration()
             self.getting_started_works_as_written()
-        # The second start runs on a restored copy, as in docs/operator/recovery.md.
+        # The second start runs on a restored copy, as in docs/operator/backups.md.
         self.server.run(f"tar -C /var/lib -cf data.tar wheelhouse; rm -r {DATA}; tar -C /var/lib -xf data.tar")
         with self.server.daemon("up", unit_command(self.server, "wheelhouse"), READY) as printed:
             self.assertIn("Deployment web answers", printed)

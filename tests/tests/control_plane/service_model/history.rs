@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use wheelhouse_base::{Moment, Point};
 
-/// docs/operator/recovery.md states 100 ms across a change of leader. A starved host also notes a revision late.
+/// docs/operator/backups.md states 100 ms across a change of leader. A starved host also notes a revision late.
 const TIME_TOLERANCE: Duration = Duration::from_millis(500);
 
 pub type Names = BTreeSet<String>;
