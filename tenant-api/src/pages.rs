@@ -9,6 +9,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use utoipa::IntoParams;
+use wheelhouse_base::text;
 use wheelhouse_client::ListOptions;
 pub use wheelhouse_tenant_types::Items;
 use wheelhouse_tenant_types::PageQuery;
@@ -20,11 +21,13 @@ const DEFAULT_LIMIT: u32 = 50;
 /// The most items of one page.
 pub(crate) const MAX_LIMIT: u32 = 500;
 
-/// Reads a JSON body. Unknown fields are refused with their names, so a misspelt one is not silently ignored. An empty body is `{}`.
+/// Reads a JSON body. Unknown and repeated fields are refused with their names, so that none is silently ignored. An empty body is `{}`.
 pub fn body<T: DeserializeOwned>(bytes: &Bytes) -> Result<T, Problem> {
-    // Editors on Windows start a file with a byte order mark, which RFC 8259 lets a parser ignore.
-    let text: &[u8] = if bytes.is_empty() { b"{}" } else { bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes) };
-    wheelhouse_schema::untrusted::from_slice(text).map_err(|error| match error.classify() {
+    let text =
+        text::decode(if bytes.is_empty() { b"{}" } else { bytes }).map_err(|error| Problem::bad_request(format!("the body is not JSON: {error}")))?;
+    // This type refuses a repeated key at any depth. Maps and `serde_json::Value` would keep the last one.
+    let unique = serde_json::from_str::<serde_norway::Value>(&text);
+    unique.and_then(|_| wheelhouse_schema::untrusted::from_slice(text.as_bytes())).map_err(|error| match error.classify() {
         serde_json::error::Category::Data => Problem::invalid("body", error.to_string()),
         _ => Problem::bad_request(format!("the body is not JSON: {error}")),
     })
@@ -160,6 +163,12 @@ mod tests {
         let read = |text: &'static str| Sent::<Sample> { bytes: text.into(), of: PhantomData }.read().map(|sample| sample.replicas);
         assert_eq!(read("\u{feff}{\"replicas\": 3}\r\n"), Ok(3));
         assert_eq!(read(" [3]").unwrap_err().status, 422);
+    }
+
+    #[test]
+    fn a_repeated_key_is_refused_also_inside_a_free_form_value() {
+        let problem = body::<Value>(&r#"{"policy": {"rules": [{"level": "Metadata"}], "rules": []}}"#.into()).unwrap_err();
+        assert_eq!((problem.status, problem.detail.contains("duplicate entry with key \"rules\"")), (422, true));
     }
 
     #[test]

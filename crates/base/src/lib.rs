@@ -6,6 +6,7 @@ mod backoff;
 pub mod cidr;
 mod clock;
 mod compressed;
+pub mod document;
 pub mod fnv;
 mod ids;
 pub mod limits;
@@ -13,6 +14,7 @@ mod moment;
 pub mod phrases;
 pub mod release;
 pub mod routes;
+pub mod text;
 pub mod tunnel;
 
 pub use backoff::Backoff;

@@ -15,6 +15,9 @@ use parking_lot::Mutex;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use serde::Deserialize;
+use wheelhouse_base::document::{self, DocumentError};
+use wheelhouse_base::text::decode_lossy;
+use wheelhouse_pki::{certificates_from_pem, saved_certificates};
 
 use crate::{Client, HttpsTransport, ResponseBody, Target, TlsOptions, Transport, TransportError};
 
@@ -32,7 +35,7 @@ pub enum KubeconfigError {
         source: std::io::Error,
     },
     #[error("failed to parse the kubeconfig")]
-    Syntax(#[from] serde_norway::Error),
+    Syntax(#[from] DocumentError),
     #[error("the kubeconfig has no {what} named {name:?}")]
     Missing { what: &'static str, name: String },
     #[error("invalid {0} in the kubeconfig")]
@@ -100,7 +103,7 @@ pub struct Connection {
 
 impl Connection {
     pub fn parse(text: &str) -> Result<Self, KubeconfigError> {
-        let file: File = serde_norway::from_str(text.trim_start_matches('\u{feff}'))?;
+        let file: File = document::parse(text)?;
         let context = named(file.contexts, "context", &file.current_context, |entry| entry.context)?;
         let cluster = named(file.clusters, "cluster", &context.cluster, |entry| entry.cluster)?;
         let user = named(file.users, "user", &context.user, |entry| entry.user)?;
@@ -110,12 +113,12 @@ impl Connection {
         let address = if address.contains(':') && !address.ends_with(']') { address } else { format!("{address}:443") };
         let host = address.rsplit_once(':').map_or(address.as_str(), |(host, _)| host).trim_matches(['[', ']']);
         let server_name = if cluster.tls_server_name.is_empty() { host.to_owned() } else { cluster.tls_server_name };
-        let roots = certificates(&cluster.certificate_authority_data).ok_or(KubeconfigError::Field("certificate-authority-data"))?;
+        let roots = certificates(&cluster.certificate_authority_data, "certificate-authority-data")?;
         let identity = if user.client_certificate_data.is_empty() {
             None
         } else {
-            let chain = certificates(&user.client_certificate_data).ok_or(KubeconfigError::Field("client-certificate-data"))?;
-            let key = decode_data(&user.client_key_data).and_then(|pem| PrivateKeyDer::from_pem_slice(&pem).ok());
+            let chain = certificates(&user.client_certificate_data, "client-certificate-data")?;
+            let key = decode_data(&user.client_key_data).and_then(|pem| PrivateKeyDer::from_pem_slice(decode_lossy(&pem).as_bytes()).ok());
             Some((chain, key.ok_or(KubeconfigError::Field("client-key-data"))?))
         };
         Ok(Self { target: Target { address, server_name }, roots, identity, token: user.token })
@@ -201,10 +204,9 @@ fn decode_data(data: &str) -> Option<Vec<u8>> {
     STANDARD.decode(data.split_ascii_whitespace().collect::<String>()).ok()
 }
 
-fn certificates(data: &str) -> Option<Vec<CertificateDer<'static>>> {
-    let pem = decode_data(data)?;
-    let certificates: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&pem).collect();
-    certificates.ok().filter(|list| !list.is_empty())
+fn certificates(data: &str, field: &'static str) -> Result<Vec<CertificateDer<'static>>, KubeconfigError> {
+    let pem = decode_data(data).and_then(|saved| saved_certificates(&saved).ok()).ok_or(KubeconfigError::Field(field))?;
+    Ok(certificates_from_pem(&pem).into_iter().map(CertificateDer::from).collect())
 }
 
 #[cfg(test)]

@@ -22,7 +22,6 @@ pub mod kubeconfig;
 mod patient;
 pub mod queue;
 pub mod resources;
-pub mod text_file;
 mod traced;
 mod watch;
 mod watch_one;

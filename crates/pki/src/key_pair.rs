@@ -3,11 +3,11 @@
 use aws_lc_rs::signature::{
     ECDSA_P256_SHA256_ASN1_SIGNING, ECDSA_P384_SHA384_ASN1_SIGNING, ECDSA_P521_SHA512_ASN1_SIGNING, EcdsaKeyPair, Ed25519KeyPair, KeyPair,
 };
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use x509_parser::asn1_rs::{Any, Tag};
 use x509_parser::prelude::{FromDer, X509Certificate};
 use x509_parser::public_key::PublicKey;
+
+use crate::pem_blocks;
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum KeyPairError {
@@ -68,15 +68,11 @@ pub fn check_key_pair(certificate_pem: &[u8], key_pem: &[u8]) -> Result<(), KeyP
 /// Returns the first well-formed block with a wanted label, or else the labels of the other blocks.
 fn find_block(pem: &[u8], wanted: impl Fn(&str) -> bool) -> Result<Vec<u8>, Vec<String>> {
     let mut skipped = Vec::new();
-    for block in String::from_utf8_lossy(pem).split("-----BEGIN ").skip(1) {
-        let Some((label, rest)) = block.split_once("-----") else { continue };
-        let Some((body, _)) = rest.split_once(&format!("\n-----END {label}-----")) else { continue };
-        let encoded: String = body.lines().filter(|line| !line.contains(':')).flat_map(str::split_whitespace).collect();
-        match STANDARD.decode(encoded) {
-            Ok(der) if wanted(label) => return Ok(der),
-            Ok(_) => skipped.push(label.to_owned()),
-            Err(_) => {}
+    for block in pem_blocks(&String::from_utf8_lossy(pem)) {
+        if wanted(block.label) {
+            return Ok(block.der);
         }
+        skipped.push(block.label.to_owned());
     }
     Err(skipped)
 }

@@ -44,7 +44,7 @@ pub use keys::{EcKey, KeyError, RsaKey};
 pub use kubeconfig::{Credential, Kubeconfig, cluster_info};
 pub use loopback::{cluster_at, loopback_address};
 pub use names::{API_SERVICE_ADDRESS, server_names};
-pub use pem::{PemBlock, certificates_from_pem, certificates_to_pem, pem_blocks};
+pub use pem::{PemBlock, SavedCertificatesError, certificates_from_pem, certificates_to_pem, pem_blocks, saved_certificates};
 pub use pod_key::PodKey;
 pub use request::{CertificateRequest, RequestError};
 pub use rotation::{KeyKind, SIGNING_CAS_ANNOTATION, Stage, TRUSTED_CAS_ANNOTATION};

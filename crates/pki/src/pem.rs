@@ -2,23 +2,51 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use pem::{EncodeConfig, LineEnding, Pem};
 use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject;
+use wheelhouse_base::text;
 
-const LINE: usize = 64;
+const CERTIFICATE_START: &str = "-----BEGIN CERTIFICATE-----";
+
+/// Why a file is not a CA bundle.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SavedCertificatesError {
+    #[error("the file is empty")]
+    Empty,
+    #[error("the certificate is in DER, not in PEM; convert it with `openssl x509 -inform der -in FILE`")]
+    Der,
+    #[error("the file contains no PEM certificate; expected a line `{CERTIFICATE_START}`")]
+    Missing,
+    #[error("certificate {0} of the file is damaged or incomplete")]
+    Damaged(usize),
+}
 
 pub(crate) fn encode(label: &str, der: &[u8]) -> String {
-    let body = STANDARD.encode(der);
-    let mut text = format!("-----BEGIN {label}-----\n");
-    let mut rest = body.as_str();
-    while !rest.is_empty() {
-        let (line, after) = rest.split_at(rest.len().min(LINE));
-        text.push_str(line);
-        text.push('\n');
-        rest = after;
+    pem::encode_config(&Pem::new(label, der), EncodeConfig::new().set_line_ending(LineEnding::LF))
+}
+
+/// The certificates of a file that a person has saved, as plain PEM. None is skipped silently, unless `#` comments it out.
+pub fn saved_certificates(saved: &[u8]) -> Result<String, SavedCertificatesError> {
+    let text = text::decode_lossy(saved);
+    // A marker need not start its line, because `cat` may have joined files of any origin.
+    let is_comment = |start: usize| text[..start].rsplit(['\n', '\r']).next().is_some_and(|line| line.trim_start().starts_with('#'));
+    let starts: Vec<usize> = text.match_indices(CERTIFICATE_START).map(|(start, _)| start).collect();
+    let ends = starts.iter().skip(1).copied().chain([text.len()]);
+    let mut plain = String::new();
+    for (index, (&start, end)) in starts.iter().zip(ends).enumerate().filter(|(_, (start, _))| !is_comment(**start)) {
+        let der = CertificateDer::from_pem_slice(&text.as_bytes()[start..end]).map_err(|_| SavedCertificatesError::Damaged(index + 1))?;
+        plain += &encode("CERTIFICATE", &der);
     }
-    text.push_str(&format!("-----END {label}-----\n"));
-    text
+    if !plain.is_empty() {
+        Ok(plain)
+    } else if text.trim().is_empty() {
+        Err(SavedCertificatesError::Empty)
+    } else if x509_parser::parse_x509_certificate(saved).is_ok() {
+        Err(SavedCertificatesError::Der)
+    } else {
+        Err(SavedCertificatesError::Missing)
+    }
 }
 
 /// Certificates in the order given, each in its own block.
@@ -69,6 +97,36 @@ pub fn pem_blocks(text: &str) -> Vec<PemBlock<'_>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{Authority, Validity};
+
+    #[test]
+    fn every_certificate_of_a_saved_file_is_read() {
+        let [first, second] = [encode("CERTIFICATE", &[1; 100]), encode("CERTIFICATE", &[2; 100])];
+        let both = format!("{first}{second}");
+        let commented: String = second.lines().map(|line| format!("# {line}\n")).collect();
+        for saved in [
+            both.replace('\n', " \r\n").into_bytes(),
+            both.replace('\n', "\r").into_bytes(),
+            format!("\u{feff}{first}\u{feff}{second}").into_bytes(),
+            format!("{}{}", first.trim_end(), second.trim_end()).into_bytes(),
+            format!("{first}{commented}{}{second}", encode("PRIVATE KEY", b"key")).into_bytes(),
+            format!("\u{feff}{both}").encode_utf16().flat_map(u16::to_le_bytes).collect(),
+            [b"issuer: M\xfcller\n", both.as_bytes()].concat(),
+        ] {
+            assert_eq!(saved_certificates(&saved).as_ref(), Ok(&both), "{}", String::from_utf8_lossy(&saved));
+        }
+    }
+
+    #[test]
+    fn a_file_without_usable_certificates_is_refused_with_the_cause() {
+        use SavedCertificatesError::{Damaged, Der, Empty, Missing};
+        let validity = Validity::lasting(wheelhouse_base::Timestamp::from_secs(1_800_000_000), std::time::Duration::from_secs(60));
+        let whole = Authority::create("a", validity).unwrap().certificate_pem();
+        assert_eq!(saved_certificates(&certificates_from_pem(&whole)[0]), Err(Der));
+        assert_eq!(saved_certificates(b"\xef\xbb\xbf\r\n"), Err(Empty));
+        assert_eq!(saved_certificates(encode("PRIVATE KEY", b"key").as_bytes()), Err(Missing));
+        assert_eq!(saved_certificates(format!("{whole}{}{whole}", &whole[..100]).as_bytes()), Err(Damaged(2)));
+    }
 
     #[test]
     fn blocks_are_found_among_other_text_and_malformed_ones_are_skipped() {

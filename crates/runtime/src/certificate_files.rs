@@ -7,6 +7,7 @@ use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use crate::files::read_text;
 use crate::shutdown::Stop;
 use crate::tls::{CertificateSlot, TlsError};
 
@@ -75,10 +76,8 @@ impl CertificateFiles {
     }
 
     fn read(&self) -> Result<(String, String), CertificateFilesError> {
-        let read = |path: &PathBuf| std::fs::read_to_string(path).map_err(|source| CertificateFilesError::Read { path: path.clone(), source });
-        // After a byte order mark, the PEM parser would skip the first certificate.
-        let unmarked = |text: String| text.trim_start_matches('\u{feff}').to_owned();
-        Ok((unmarked(read(&self.certificate)?), unmarked(read(&self.key)?)))
+        let read = |path: &PathBuf| read_text(path).map_err(|source| CertificateFilesError::Read { path: path.clone(), source });
+        Ok((read(&self.certificate)?, read(&self.key)?))
     }
 
     fn unusable(&self, source: TlsError) -> CertificateFilesError {

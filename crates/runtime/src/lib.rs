@@ -15,6 +15,7 @@ mod certificate_rules;
 pub mod delay;
 pub mod egress;
 pub mod fairness;
+pub mod files;
 pub mod first_bytes;
 pub mod forward_proxy;
 pub mod gather;

@@ -7,15 +7,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{WebPkiServerVerifier, verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
-use wheelhouse_pki::Usage;
 use wheelhouse_pki::certificate_chain::{Issuers, may_sign, path_length};
+use wheelhouse_pki::{Usage, pem_blocks};
 
 use crate::certificate_rules::{parse, seconds, usable};
 use crate::tls::{TlsError, provider};
@@ -37,7 +35,8 @@ impl BundleVerifier {
     /// Skips unreadable entries, as Go does.
     pub(crate) fn new(pem: &str) -> Result<Self, TlsError> {
         let mut anchors = RootCertStore::empty();
-        let mut bundle = read_bundle(pem);
+        let blocks = pem_blocks(pem).into_iter().filter(|block| block.label == "CERTIFICATE" && !block.has_headers);
+        let mut bundle: Vec<_> = blocks.map(|block| CertificateDer::from(block.der)).collect();
         bundle.retain(|certificate| anchors.add(certificate.clone()).is_ok());
         if bundle.is_empty() {
             return Err(TlsError::Authority);
@@ -88,24 +87,6 @@ impl BundleVerifier {
         let issuers = Issuers { roots: &roots, intermediates: &intermediates, usage: Usage::Server, now: seconds(now) };
         issuers.vouch_for(&leaf)
     }
-}
-
-/// The blocks that Go finds: each marker has a line of its own, and only base64 is between them.
-fn read_bundle(pem: &str) -> Vec<CertificateDer<'static>> {
-    let mut bundle = Vec::new();
-    let mut block: Option<String> = None;
-    for line in pem.lines() {
-        match line.trim_ascii_end() {
-            "-----BEGIN CERTIFICATE-----" => block = Some(String::new()),
-            "-----END CERTIFICATE-----" => bundle.extend(block.take().and_then(|text| STANDARD.decode(text).ok()).map(CertificateDer::from)),
-            data => {
-                if let Some(text) = &mut block {
-                    text.extend(data.split_ascii_whitespace());
-                }
-            }
-        }
-    }
-    bundle
 }
 
 impl ServerCertVerifier for BundleVerifier {

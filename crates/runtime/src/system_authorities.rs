@@ -10,6 +10,5 @@ pub fn system_authorities() -> Result<String, String> {
     let named = std::env::var_os("SSL_CERT_FILE").filter(|file| !file.is_empty()).map(PathBuf::from);
     let file = named.or_else(|| BUNDLES.into_iter().map(PathBuf::from).find(|file| file.exists()));
     let file = file.ok_or("no CA certificates found; install ca-certificates, or set SSL_CERT_FILE")?;
-    let pem = std::fs::read(&file).map_err(|error| format!("{}: {error}", file.display()))?;
-    Ok(String::from_utf8_lossy(&pem).into_owned())
+    crate::files::read_certificates(&file).map_err(|error| format!("{}: {error}", file.display()))
 }

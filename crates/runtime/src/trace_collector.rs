@@ -3,6 +3,7 @@
 //! It uses this crate's TLS and not tonic's, so that a collector's certificate is judged like any other server's.
 
 use std::io;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,6 +15,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tonic::transport::{Channel, Endpoint};
 
+use crate::files::{read_certificates, read_text};
 use crate::system_authorities;
 use crate::tls::{self, CertificateSlot};
 
@@ -24,16 +26,15 @@ pub(crate) fn tls_channel(variable: impl Fn(&str) -> Option<String>) -> Result<O
         let names = [format!("OTEL_EXPORTER_OTLP_TRACES_{name}"), format!("OTEL_EXPORTER_OTLP_{name}")];
         names.into_iter().find_map(|name| Some((variable(&name).filter(|value| !value.is_empty())?, name)))
     };
-    let file = |name: &str| {
-        let read = |(path, name): (String, String)| std::fs::read_to_string(&path).map_err(|error| format!("{name}: {path}: {error}"));
-        setting(name).map(read).transpose()
+    let file = |name: &str, read: fn(PathBuf) -> io::Result<String>| {
+        setting(name).map(|(path, name)| read(PathBuf::from(&path)).map_err(|error| format!("{name}: {path}: {error}"))).transpose()
     };
     let is_insecure = setting("INSECURE").is_some_and(|(value, _)| value.eq_ignore_ascii_case("true"));
     let Some(url) = setting("ENDPOINT").and_then(|(endpoint, _)| tls_url(endpoint.trim(), is_insecure)) else { return Ok(None) };
     let endpoint = Endpoint::from_shared(url.clone()).map_err(|_| format!("{url} is not a URL"))?;
 
-    let authorities = file("CERTIFICATE")?.map_or_else(system_authorities, Ok)?;
-    let identity = match (file("CLIENT_CERTIFICATE")?, file("CLIENT_KEY")?) {
+    let authorities = file("CERTIFICATE", read_certificates)?.map_or_else(system_authorities, Ok)?;
+    let identity = match (file("CLIENT_CERTIFICATE", read_text)?, file("CLIENT_KEY", read_text)?) {
         (Some(certificate), Some(key)) => Some(CertificateSlot::from_pem(&certificate, &key).map_err(|error| error.to_string())?),
         (None, None) => None,
         _ => return Err("set both OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE and OTEL_EXPORTER_OTLP_CLIENT_KEY, or neither".to_owned()),

@@ -8,9 +8,9 @@ use http::header::{HeaderName, HeaderValue, RETRY_AFTER};
 use http::{Method, Response};
 use http_body_util::BodyExt;
 use rustls::pki_types::CertificateDer;
-use rustls::pki_types::pem::PemObject;
 use serde_json::Value;
 use wheelhouse_client::{Client, ClientError, HttpsTransport, ResponseBody, Target, TlsOptions, TransportError};
+use wheelhouse_pki::{certificates_from_pem, saved_certificates};
 use wheelhouse_tenant_types::parse::trim;
 use wheelhouse_tenant_types::{PageQuery, WaitQuery, consent, oauth};
 
@@ -52,12 +52,11 @@ impl Api {
         let address = address.ok_or_else(|| settings(format!("the endpoint {:?} must begin with https://", profile.endpoint)))?;
         let address = with_port(address);
         let host = address.rsplit_once(':').map_or(address.as_str(), |(host, _)| host).trim_matches(['[', ']']).to_owned();
-        let roots: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(trim(&profile.ca).as_bytes()).collect();
-        let roots = roots.ok().filter(|roots| !roots.is_empty());
-        let roots = roots.ok_or_else(|| match profile.ca.as_str() {
-            "" => settings("no CA certificate of the tenant API is known: give --ca FILE".into()),
-            _ => settings("the CA file contains no PEM certificate; expected a line `-----BEGIN CERTIFICATE-----`".into()),
-        })?;
+        if profile.ca.is_empty() {
+            return Err(settings("no CA certificate of the tenant API is known: give --ca FILE".into()));
+        }
+        let roots = saved_certificates(profile.ca.as_bytes()).map_err(|error| settings(format!("the CA is not usable: {error}")))?;
+        let roots = certificates_from_pem(&roots).into_iter().map(CertificateDer::from).collect();
         let transport = HttpsTransport::new(Target { address: address.clone(), server_name: host }, TlsOptions { roots, identity: None });
         let transport = transport.map_err(|error| settings(format!("the endpoint or its CA is not usable: {error}")))?;
         let mut client = Client::new(Arc::new(transport)).user_agent("wheelhouse-cli");

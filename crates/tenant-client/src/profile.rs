@@ -1,11 +1,11 @@
 //! `~/.config/wheelhouse/config.json`: named profiles, each an endpoint with its CA and API key. Readable by its owner alone.
 
 use std::collections::BTreeMap;
-use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
+use wheelhouse_runtime::files;
 use wheelhouse_tenant_types::parse::trim;
 
 #[derive(Debug, thiserror::Error)]
@@ -77,7 +77,7 @@ impl Config {
     /// An absent file is an empty configuration.
     pub fn load() -> Result<Self, ProfileError> {
         let path = path()?;
-        match wheelhouse_client::text_file::read(&path) {
+        match files::read_text(&path) {
             Ok(text) => serde_json::from_str(&text).map_err(|source| ProfileError::Damaged { path: path.display().to_string(), source }),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Self::default()),
             Err(error) => Err(ProfileError::file(&path, error)),
@@ -100,11 +100,8 @@ impl Config {
         let failed = |error| ProfileError::file(&path, error);
         let folder = path.parent().expect("the path has a file name below a folder");
         std::fs::create_dir_all(folder).map_err(failed)?;
-        let temporary = path.with_extension(format!("json.{}", std::process::id()));
         let text = serde_json::to_vec_pretty(self).expect("profiles are plain data");
-        let mut file = std::fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&temporary).map_err(failed)?;
-        file.write_all(&text).and_then(|()| file.sync_all()).map_err(failed)?;
-        std::fs::rename(&temporary, &path).map_err(failed)?;
+        files::replace(&path, text, files::PRIVATE).map_err(failed)?;
         Ok(path)
     }
 
@@ -127,7 +124,7 @@ impl Config {
             trim(key).clone_into(&mut profile.api_key);
         }
         if let Some(file) = &overrides.ca {
-            profile.ca = wheelhouse_client::text_file::read(file).map_err(|error| ProfileError::file(file, error))?;
+            profile.ca = files::read_certificates(file).map_err(|error| ProfileError::file(file, error))?;
         }
         Ok(profile)
     }
@@ -172,9 +169,11 @@ mod tests {
     }
 
     #[test]
-    fn a_ca_that_is_not_there_is_named() {
+    fn a_missing_or_empty_ca_file_is_named() {
         let folder = tempfile::tempdir().unwrap();
         let ca = Overrides { ca: Some(folder.path().join("ca.crt")), ..Overrides::default() };
         assert!(config().profile(&ca).unwrap_err().to_string().contains("ca.crt: "));
+        std::fs::write(folder.path().join("ca.crt"), "").unwrap();
+        assert!(config().profile(&ca).unwrap_err().to_string().ends_with("ca.crt: the file is empty"));
     }
 }

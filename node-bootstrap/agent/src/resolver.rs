@@ -30,8 +30,7 @@ pub fn is_loopback_only(file: &Path) -> bool {
 
 fn servers(file: &Path) -> Vec<IpAddr> {
     let text = fs::read_to_string(file).unwrap_or_default();
-    let lines = text.trim_start_matches('\u{feff}').lines();
-    lines.filter_map(|line| line.trim().strip_prefix("nameserver")?.split_whitespace().next()?.parse().ok()).collect()
+    text.lines().filter_map(|line| line.trim().strip_prefix("nameserver")?.split_whitespace().next()?.parse().ok()).collect()
 }
 
 #[cfg(test)]

@@ -8,6 +8,8 @@ use std::path::Path;
 use std::{fs, io};
 
 use tokio::process::Command;
+use toml::{Table, Value};
+use wheelhouse_runtime::files::read_text;
 
 use crate::layout::Layout;
 
@@ -32,14 +34,14 @@ pub async fn append(mut config: String, layout: &Layout, version: (u32, u32)) ->
     config
 }
 
-/// The part of a configuration that came from users' files.
-pub fn part_of(config: &str) -> &str {
-    config.split_once(MARK).map_or("", |(_, handlers)| handlers)
+/// The settings of a configuration that came from users' files, however they are spelled.
+pub fn part_of(config: &str) -> Option<Table> {
+    config[config.find(MARK)?..].parse().ok()
 }
 
 async fn extended(config: &str, file: &Path, layout: &Layout, version: (u32, u32)) -> io::Result<String> {
     let name = file.file_stem().unwrap_or_default().to_string_lossy();
-    let longer = format!("{config}{}", section(&name, &fs::read_to_string(file)?, version).map_err(io::Error::other)?);
+    let longer = format!("{config}{}", section(&name, &read_text(file)?, version).map_err(io::Error::other)?);
     let trial = layout.containerd_config().with_extension("next");
     fs::write(&trial, &longer)?;
     let checked = Command::new("containerd").arg("--config").arg(&trial).args(["config", "dump"]).output().await?;
@@ -48,56 +50,38 @@ async fn extended(config: &str, file: &Path, layout: &Layout, version: (u32, u32
 }
 
 fn section(name: &str, text: &str, version: (u32, u32)) -> Result<String, String> {
-    let plugin = if version >= (2, 0) { "io.containerd.cri.v1.runtime" } else { "io.containerd.grpc.v1.cri" };
-    let table = format!("plugins.'{plugin}'.containerd.runtimes.'{name}'");
-    // The entry's own keys come first, wherever the file has them.
-    let (mut keys, mut tables) = (String::new(), String::new());
-    let mut place = Place::Entry;
-    for line in text.trim_start_matches('\u{feff}').lines().flat_map(|line| line.split('\r')) {
-        let key = line.split('=').next().unwrap_or_default().trim();
-        if let Some(header) = line.trim_start().strip_prefix('[') {
-            place = Place::of(header, name)?;
-            if let Place::Below(header) = place {
-                tables.push_str(&format!("[{table}.{header}\n"));
-            }
-            continue;
-        }
-        match place {
-            Place::Entry if key == "version" => {}
-            Place::Entry => keys.push_str(&format!("{line}\n")),
-            Place::Below(_) => tables.push_str(&format!("{line}\n")),
-            Place::Above if key.is_empty() || key.starts_with('#') => {}
-            Place::Above => return Err(format!("{key} is not a setting of the handler {name}")),
-        }
+    let mut entry: Table = text.parse().map_err(|error: toml::de::Error| error.to_string())?;
+    entry.remove("version");
+    if let Some(plugins) = entry.remove("plugins") {
+        collect("plugins", plugins, name, &mut entry)?;
     }
-    if !keys.contains("runtime_type") {
+    if !entry.contains_key("runtime_type") {
         return Err("the file does not set runtime_type".to_owned());
     }
-    Ok(format!("{MARK}{name}.toml\n[{table}]\n{keys}{tables}"))
+    let plugin = if version >= (2, 0) { "io.containerd.cri.v1.runtime" } else { "io.containerd.grpc.v1.cri" };
+    let path = ["plugins", plugin, "containerd", "runtimes", name];
+    let nested = path.into_iter().rfold(entry, |inner, key| Table::from_iter([(key.to_owned(), inner.into())]));
+    Ok(format!("{MARK}{name}.toml\n{nested}"))
 }
 
-/// Where a table is, as seen from the handler's entry.
-#[derive(Clone, Copy)]
-enum Place<'a> {
-    Above,
-    Entry,
-    /// With its header relative to the entry, and the closing bracket.
-    Below(&'a str),
-}
-
-impl<'a> Place<'a> {
-    /// `header` follows the opening bracket.
-    fn of(header: &'a str, name: &str) -> Result<Self, String> {
-        if !header.trim_start().starts_with("plugins") {
-            return Ok(Self::Below(header));
-        }
-        let Some((_, entry)) = header.split_once(".containerd.runtimes.") else { return Ok(Self::Above) };
-        let (named, rest) = entry.split_at(entry.find(['.', ']']).unwrap_or(entry.len()));
-        match named.trim().trim_matches(['"', '\'']) {
-            named if named == name => Ok(rest.strip_prefix('.').map_or(Self::Entry, Self::Below)),
-            named => Err(format!("the file defines the handler {named}, so it must be named {named}.toml")),
+/// Moves the settings of the handler `name` from a table with a full name into `entry`.
+fn collect(key: &str, value: Value, name: &str, entry: &mut Table) -> Result<(), String> {
+    let Value::Table(table) = value else { return Err(format!("{key} is not a setting of the handler {name}")) };
+    for (child, value) in table {
+        match value {
+            Value::Table(_) if key == "runtimes" && child != name => {
+                return Err(format!("the file defines the handler {child}, so it must be named {child}.toml"));
+            }
+            Value::Table(settings) if key == "runtimes" => {
+                if let Some(repeated) = settings.keys().find(|setting| entry.contains_key(*setting)) {
+                    return Err(format!("the file sets {repeated} twice"));
+                }
+                entry.extend(settings);
+            }
+            value => collect(&child, value, name, entry)?,
         }
     }
+    Ok(())
 }
 
 #[cfg(test)]
@@ -108,20 +92,24 @@ mod tests {
     fn relative_and_full_table_names_give_the_same_entry_of_containerd_2() {
         let (table, old) = ("plugins.'io.containerd.cri.v1.runtime'.containerd.runtimes.'gpu'", r#"plugins."io.containerd.grpc.v1.cri".containerd"#);
         for text in [
-            "\u{feff}runtime_type = ['b']\r\n  [options]\r\nc = 1".to_owned(),
-            "runtime_type = ['b']\r[options]\rc = 1".to_owned(),
+            "runtime_type = ['b']\r\n  [options]\r\nc = 1".to_owned(),
+            "runtime_type = [\n  'b',\n]\noptions.c = 1".to_owned(),
             format!("runtime_type = ['b']\n[{old}.runtimes.gpu.options]\nc = 1"),
             format!("version = 2\n[plugins]\n[{old}]\n\n[{old}.runtimes]\n[{old}.runtimes.gpu.options]\nc = 1\n[{table}]\nruntime_type = ['b']"),
         ] {
             let added = section("gpu", &text, (2, 1)).unwrap();
-            assert_eq!(part_of(&added), format!("gpu.toml\n[{table}]\nruntime_type = ['b']\n[{table}.options]\nc = 1\n"), "{text}");
+            let expected: Table = format!("[{table}]\nruntime_type = ['b']\n[{table}.options]\nc = 1\n").parse().unwrap();
+            assert_eq!(part_of(&added), Some(expected), "{text}");
+            // A header above the entry would repeat one of the node's own configuration.
+            assert_eq!(added.lines().filter(|line| line.starts_with("[plugins")).count(), 2, "{added}");
         }
     }
 
     #[test]
     fn a_file_that_would_have_no_effect_is_refused_with_the_cause() {
         for (text, cause) in [
-            ("", "does not set runtime_type"),
+            ("# runtime_type = 'a'", "does not set runtime_type"),
+            ("runtime_type = 'a'\n[plugins.cri.containerd.runtimes.gpu]\nruntime_type = 'b'", "sets runtime_type twice"),
             ("[plugins.cri.containerd.runtimes.nvidia]\nruntime_type = 'a'", "must be named nvidia.toml"),
             ("runtime_type = 'a'\n[plugins.cri.containerd]\ndefault_runtime_name = 'gpu'", "default_runtime_name is not a setting"),
         ] {

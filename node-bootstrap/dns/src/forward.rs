@@ -103,7 +103,7 @@ impl Upstreams {
 
 /// As in the C library, a line may go on after its address, and a file without servers means this machine.
 fn parse(text: &str, own: &[IpAddr]) -> Vec<SocketAddr> {
-    let lines = text.trim_start_matches('\u{feff}').split(['\n', '\r']);
+    let lines = text.split(['\n', '\r']);
     let values = lines.filter_map(|line| line.split(['#', ';']).next()?.trim().strip_prefix("nameserver")?.split_whitespace().next());
     let mut servers: Vec<SocketAddr> = values.filter_map(server).collect();
     if servers.is_empty() {
@@ -182,7 +182,7 @@ mod tests {
             ),
             ("nameserver fe80::1%lo\nnameserver fe80::2%7\nnameserver fe80::3%no-such-link\n", "[fe80::1%1]:53 [fe80::2%7]:53"),
             ("nameserver 192.0.2.1 ; office\n\tnameserver\t192.0.2.2 backup\n; nameserver 192.0.2.3\n", "192.0.2.1:53 192.0.2.2:53"),
-            ("\u{feff}nameserver 192.0.2.1\r\nnameserver 192.0.2.2\rnameserver 192.0.2.3", "192.0.2.1:53 192.0.2.2:53 192.0.2.3:53"),
+            ("nameserver 192.0.2.1\r\nnameserver 192.0.2.2\rnameserver 192.0.2.3", "192.0.2.1:53 192.0.2.2:53 192.0.2.3:53"),
             ("search example.org\n", "127.0.0.1:53"),
             ("nameserver 10.96.0.10\n", ""),
         ] {

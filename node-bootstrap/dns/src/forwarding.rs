@@ -79,7 +79,7 @@ impl Forwarding {
 
 /// A missing or blank value is the default.
 fn json<T: DeserializeOwned + Default>(data: &BTreeMap<String, String>, key: &'static str, form: &'static str) -> Result<T, ForwardingError> {
-    match data.get(key).map(|value| value.trim_start_matches('\u{feff}').trim()) {
+    match data.get(key).map(|value| wheelhouse_base::text::trim(value)) {
         None | Some("") => Ok(T::default()),
         Some(value) => serde_json::from_str(value).map_err(|error| ForwardingError::Json(key, form, error)),
     }

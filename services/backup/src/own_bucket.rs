@@ -86,7 +86,7 @@ fn open(backups: &Backups, backup: &ReplicaBackup, secret: &KeyValue) -> Result<
         ["url", "region", "endpoint", "accessKeyID", "secretAccessKey", "recoveryPublicKey"].map(|field| {
             let bytes = STANDARD.decode(secret["data"][field].as_str().unwrap_or_default()).unwrap_or_default();
             // Values that come from files end with a line break.
-            String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}').trim().to_owned()
+            wheelhouse_base::text::decode_lossy(&bytes).trim().to_owned()
         });
     let recipient = recipient.parse().map_err(|error| format!("recoveryPublicKey: {error}"))?;
     let named =

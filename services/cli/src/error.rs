@@ -69,6 +69,7 @@ impl From<ProfileError> for CliError {
     fn from(error: ProfileError) -> Self {
         match error {
             ProfileError::Unknown { .. } => CliError::Usage(error.to_string()),
+            ProfileError::File { ref source, .. } if source.kind() == std::io::ErrorKind::InvalidData => CliError::Usage(error.to_string()),
             _ => CliError::Failed(error.to_string()),
         }
     }

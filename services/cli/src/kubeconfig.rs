@@ -5,7 +5,8 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
-use wheelhouse_client::text_file;
+use wheelhouse_base::document;
+use wheelhouse_runtime::files::read_text;
 use wheelhouse_runtime::ignore_not_found;
 
 use crate::error::CliError;
@@ -30,7 +31,7 @@ pub fn save(path: &Path, name: &str, issued: &str) -> Result<(), CliError> {
     let in_home = path.strip_prefix("~").ok().and_then(|rest| Some(std::env::home_dir()?.join(rest)));
     let path = in_home.as_deref().unwrap_or(path);
     let _lock = lock_directory(path).map_err(|error| CliError::file(path, error))?;
-    let existing = ignore_not_found(text_file::read(path)).map_err(|error| CliError::file(path, error))?;
+    let existing = ignore_not_found(read_text(path)).map_err(|error| CliError::file(path, error))?;
     let invalid = |reason| CliError::Failed(format!("{} is not a valid kubeconfig and was not changed: {reason}", path.display()));
     let mut config = parse(&existing).map_err(invalid)?;
     entry(&mut config, "clusters", name)["cluster"] = issued["clusters"][0]["cluster"].clone();
@@ -59,9 +60,7 @@ fn lock_directory(path: &Path) -> std::io::Result<File> {
 
 /// Returns an object in which each of [`LISTS`] is an array.
 fn parse(text: &str) -> Result<Value, String> {
-    let mut document: serde_norway::Value = serde_norway::from_str(text).map_err(|error| error.to_string())?;
-    document.apply_merge().map_err(|error| error.to_string())?;
-    let mut config = serde_json::to_value(document).map_err(|error| error.to_string())?;
+    let mut config: Value = document::parse(text).map_err(|error| error.to_string())?;
     if !(config.is_object() || config.is_null()) || config["kind"].as_str().is_some_and(|kind| kind != "Config") {
         return Err("expected an object of kind Config".into());
     }
@@ -113,7 +112,8 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let [link, file] = ["link", "file"].map(|name| folder.path().join(name));
         let clusters = "[{name: other, cluster: {insecure-skip-tls-verify: yes}}, {name: ours, cluster: {server: old}}]";
-        fs::write(&file, format!("\u{feff}clusters: {clusters}\nusers: null\ncontexts: [{{name: ours, context: {{namespace: web}}}}]\n")).unwrap();
+        fs::write(&file, format!("\u{feff}clusters: {clusters}\nusers: null\ncontexts: [{{name: ours, context: {{namespace: web}}}}]\n---\n"))
+            .unwrap();
         symlink(&file, &link).unwrap();
         save(&link, "ours", ISSUED).unwrap();
         let expected = json!({
@@ -131,7 +131,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join(".kube/config");
         save(&file, "ours", ISSUED).unwrap();
-        for content in ["a: [", "words", "[1]", "kind: Pod", "users: {a: b}"] {
+        for content in ["a: [", "words", "[1]", "kind: Pod", "users: {a: b}", "users: [{name: a}]\nusers: []"] {
             fs::write(&file, content).unwrap();
             assert!(save(&file, "ours", ISSUED).unwrap_err().to_string().contains("was not changed"), "{content}");
             assert_eq!(fs::read_to_string(&file).unwrap(), content);

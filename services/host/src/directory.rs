@@ -190,7 +190,7 @@ impl Directory {
 
     pub fn text(&self, name: &str) -> Result<String, DirectoryError> {
         let path = self.path(name);
-        wheelhouse_client::text_file::read(&path).map_err(|source| DirectoryError::Read { path, source })
+        wheelhouse_runtime::files::read_text(&path).map_err(|source| DirectoryError::Read { path, source })
     }
 
     /// Writes the operator's authority and key and a fresh host key.

@@ -41,7 +41,7 @@ pub async fn save(app: &App, caller: &Caller, request: IdentityProviderRequest, 
     if mode == Mode::Replace {
         find(&settings, &provider.name)?;
     }
-    provider.issuer.certificate_authority = provider.issuer.certificate_authority.trim_start_matches('\u{feff}').to_owned();
+    provider.issuer.certificate_authority = wheelhouse_base::text::decode_lossy(provider.issuer.certificate_authority.as_bytes()).into_owned();
     if provider.issuer.audiences.is_empty() {
         provider.issuer.audiences = default_audience(app, caller, &provider)?.into_iter().collect();
     }

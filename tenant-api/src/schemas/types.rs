@@ -15,6 +15,9 @@ pub fn check_types(path: &str, value: &Value, schema: &Value) -> Result<(), Prob
         (Some("object"), Value::Object(fields)) => fields.iter().try_for_each(|(name, field)| {
             check_types(&format!("{path}.{name}"), field, schema["properties"].get(name).unwrap_or(&schema["additionalProperties"]))
         }),
+        (Some("string"), Value::Bool(_) | Value::Number(_)) => {
+            Err(Problem::invalid(path, "must be of type string; put quotes around it, because YAML reads off as a boolean and 1.36 as a number"))
+        }
         (Some(expected), _) => Err(Problem::invalid(path, format!("must be of type {expected}"))),
     }
 }
@@ -31,6 +34,7 @@ mod tests {
         let check = |spec| check_types("spec", &spec, &schema["properties"]["spec"]).map_err(|problem| problem.detail);
         assert_eq!(check(json!({"max": 2, "min": null, "labels": {"a": "b"}})), Ok(()));
         assert_eq!(check(json!({"max": "2"})).unwrap_err(), "spec.max: must be of type integer");
-        assert_eq!(check(json!({"taints": [{"value": true}]})).unwrap_err(), "spec.taints[0].value: must be of type string");
+        let unquoted = check(json!({"taints": [{"value": false}]})).unwrap_err();
+        assert!(unquoted.starts_with("spec.taints[0].value: must be of type string; put quotes around it"), "{unquoted}");
     }
 }

@@ -15,7 +15,7 @@ use crate::state::App;
 const ROTATION_SECRET: &str = "operator-key-rotation";
 
 pub(crate) fn read(path: &Path) -> anyhow::Result<SealingKey> {
-    let text = wheelhouse_client::text_file::read(path).with_context(|| format!("cannot read {}", path.display()))?;
+    let text = wheelhouse_runtime::files::read_text(path).with_context(|| format!("cannot read {}", path.display()))?;
     let bytes = STANDARD.decode(text.trim()).context("--operator-key is not base64; pass operator.key from a host's data directory")?;
     Ok(SealingKey::from_bytes(&bytes)?)
 }

@@ -122,7 +122,8 @@ mod tests {
     fn the_block_counts_before_the_environment() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("ca.crt");
-        std::fs::write(&file, "from the file").unwrap();
+        let pem = "-----BEGIN CERTIFICATE-----\nAQID\n-----END CERTIFICATE-----\n";
+        std::fs::write(&file, pem).unwrap();
         let environment = |name: &str| match name {
             "WHEELHOUSE_ENDPOINT" => Some("https://environment".to_owned()),
             "WHEELHOUSE_API_KEY" => Some("whk_from_environment".to_owned()),
@@ -131,7 +132,7 @@ mod tests {
         };
         let block = Value::map([("endpoint", "https://block".into())]);
         let found = profile(&block, environment).unwrap();
-        assert_eq!([&*found.endpoint, &*found.api_key, &*found.ca], ["https://block", "whk_from_environment", "from the file"]);
+        assert_eq!([&*found.endpoint, &*found.api_key, &*found.ca], ["https://block", "whk_from_environment", pem]);
         let inline = Value::map([("ca", "-----BEGIN CERTIFICATE-----".into())]);
         assert_eq!(profile(&inline, environment).unwrap().ca, "-----BEGIN CERTIFICATE-----");
         let missing = Value::map([("ca", "/nowhere/ca.crt".into())]);

@@ -7,9 +7,10 @@ use std::path::Path;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
+use wheelhouse_base::document;
+use wheelhouse_runtime::files::{read_certificates, read_text};
 
 use super::KubeconfigError;
-use crate::text_file;
 
 /// The kind of entry, its field that names a file, and its field for the content.
 const REFERENCES: [(&str, &str, &str); 4] = [
@@ -21,10 +22,9 @@ const REFERENCES: [(&str, &str, &str); 4] = [
 
 /// Reads a kubeconfig with the files of its current context embedded. Relative paths start at the kubeconfig's folder.
 pub fn read(path: &Path) -> Result<String, KubeconfigError> {
-    let read = |path: &Path| text_file::read(path).map_err(|source| KubeconfigError::Read { path: path.to_owned(), source });
-    let text = read(path)?;
+    let text = read_text(path).map_err(|source| KubeconfigError::Read { path: path.to_owned(), source })?;
     // `Connection::parse` reports what is malformed or missing.
-    let Ok(mut config) = serde_norway::from_str::<Value>(&text) else { return Ok(text) };
+    let Ok(mut config) = document::parse::<Value>(&text) else { return Ok(text) };
     let Some(current) = config.get("current-context").cloned() else { return Ok(text) };
     let Some(context) = entry(&mut config, "context", &current).cloned() else { return Ok(text) };
     let mut is_changed = false;
@@ -32,7 +32,9 @@ pub fn read(path: &Path) -> Result<String, KubeconfigError> {
         let Some(entry) = entry(&mut config, kind, &context[kind]) else { continue };
         let given = |field: &str| entry[field].as_str().filter(|value| !value.is_empty());
         let (Some(file), None) = (given(reference), given(embedded)) else { continue };
-        let content = read(&path.parent().unwrap_or(path).join(file))?;
+        let file = path.parent().unwrap_or(path).join(file);
+        let content = if reference.contains("certificate") { read_certificates(&file) } else { read_text(&file) };
+        let content = content.map_err(|source| KubeconfigError::Read { path: file, source })?;
         entry[embedded] = if embedded == "token" { content.trim().into() } else { STANDARD.encode(content).into() };
         is_changed = true;
     }

@@ -15,6 +15,7 @@ use parking_lot::Mutex;
 use serde::Deserialize;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
+use wheelhouse_base::text;
 
 use super::{Egress, EgressError, TIMEOUT, Target, https_url};
 
@@ -97,8 +98,7 @@ impl Discovery {
             token_endpoint_auth_methods_supported: Option<Vec<String>>,
             authorization_response_iss_parameter_supported: Option<bool>,
         }
-        let json = json.strip_prefix("\u{feff}".as_bytes()).unwrap_or(json);
-        let document: Document = serde_json::from_slice(json).map_err(|_| IssuerError::Malformed)?;
+        let document: Document = serde_json::from_str(&text::decode_lossy(json)).map_err(|_| IssuerError::Malformed)?;
         if document.issuer != issuer {
             let is_close = document.issuer.trim_end_matches('/') == issuer.trim_end_matches('/');
             return Err(if is_close { IssuerError::TrailingSlash } else { IssuerError::OtherIssuer });
@@ -136,8 +136,7 @@ pub struct UserInfoEndpoint {
 
 impl UserInfoEndpoint {
     fn of(document: &[u8]) -> Option<Self> {
-        let json = document.strip_prefix("\u{feff}".as_bytes()).unwrap_or(document);
-        let document: serde_json::Value = serde_json::from_slice(json).ok()?;
+        let document: serde_json::Value = serde_json::from_str(&text::decode_lossy(document)).ok()?;
         let url = document["userinfo_endpoint"].as_str().filter(|url| !url.is_empty())?.to_owned();
         let may_verify_email = document["claims_supported"].as_array().is_none_or(|claims| claims.iter().any(|claim| claim == "email_verified"));
         Some(Self { url, may_verify_email })

@@ -1,7 +1,7 @@
 //! An audit policy as users save it, in YAML or JSON.
 
-use serde::Deserialize;
 use serde_json::Value;
+use wheelhouse_base::document;
 
 /// Leaves room for comments around the 16 KiB that a policy may have as JSON.
 const MAX_BYTES: usize = 48 << 10;
@@ -11,39 +11,11 @@ pub fn audit_policy(text: &str) -> Result<Value, String> {
     if text.len() > MAX_BYTES {
         return Err(format!("must be at most {MAX_BYTES} bytes"));
     }
-    let mut policy = Value::Null;
-    for document in serde_norway::Deserializer::from_str(text.trim_start_matches('\u{feff}')) {
-        match Value::deserialize(document).map_err(|error| format!("must be YAML or JSON: {error}"))? {
-            Value::Null => {}
-            document if policy.is_null() => policy = document,
-            _ => return Err("must be one YAML document".to_owned()),
-        }
-    }
+    let policy: Value = document::parse(text).map_err(|error| format!("must be YAML or JSON: {error}"))?;
     if !policy.is_object() {
         return Err("must be a Policy of audit.k8s.io/v1, in YAML or JSON".to_owned());
     }
-    resolve_merge_keys(&mut policy)?;
     Ok(policy)
-}
-
-/// Resolves YAML's `<<`. A mapping's own keys win, and then those of the earlier source.
-fn resolve_merge_keys(value: &mut Value) -> Result<(), String> {
-    if let Value::Array(items) = value {
-        return items.iter_mut().try_for_each(resolve_merge_keys);
-    }
-    let Value::Object(fields) = value else { return Ok(()) };
-    fields.values_mut().try_for_each(resolve_merge_keys)?;
-    let sources = match fields.remove("<<") {
-        Some(Value::Array(sources)) => sources,
-        source => Vec::from_iter(source),
-    };
-    for source in sources {
-        let Value::Object(source) = source else { return Err("must have a mapping or a list of mappings after `<<`".to_owned()) };
-        for (key, merged) in source {
-            fields.entry(key).or_insert(merged);
-        }
-    }
-    Ok(())
 }
 
 #[cfg(test)]
@@ -68,6 +40,12 @@ mod tests {
         let text = "---\nrules:\n- &a {level: None, verbs: [get]}\n- &b {<<: *a, level: Request}\n- <<: [*b, *a]\n---\n# end\n";
         let rules = ["None", "Request", "Request"].map(|level| json!({"level": level, "verbs": ["get"]}));
         assert_eq!(audit_policy(text), Ok(json!({"rules": rules})));
-        assert!(audit_policy("<<: 1").unwrap_err().contains("after `<<`"));
+    }
+
+    #[test]
+    fn a_policy_with_rules_twice_is_refused() {
+        for text in ["kind: Policy\nrules:\n- level: Metadata\nrules:\n- level: None\n", r#"{"rules": [{"level": "Metadata"}], "rules": []}"#] {
+            assert!(audit_policy(text).unwrap_err().contains("duplicate entry with key \"rules\""), "{text}");
+        }
     }
 }

@@ -88,9 +88,7 @@ fn read_specs(directories: &[PathBuf]) -> (Vec<Spec>, Vec<String>) {
 }
 
 fn read_spec(path: &Path) -> Result<Spec, Box<dyn std::error::Error>> {
-    let text = fs::read_to_string(path)?;
-    let text = text.trim_start_matches('\u{feff}');
-    Ok(if text.trim_start().starts_with('{') { serde_json::from_str(text)? } else { serde_norway::from_str(text)? })
+    Ok(wheelhouse_base::document::parse(fs::read(path)?)?)
 }
 
 #[derive(Deserialize)]

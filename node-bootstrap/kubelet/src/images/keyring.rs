@@ -66,8 +66,7 @@ pub(super) fn from_docker_config(bytes: &[u8], image: &str) -> Result<Vec<Creden
 
 /// The error has only a position, because serde's message can quote a password and ends up in events.
 pub(super) fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
-    let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes);
-    serde_json::from_slice(bytes)
+    serde_json::from_str(&wheelhouse_base::text::decode(bytes).map_err(|error| error.to_string())?)
         .map_err(|error| format!("unexpected content at line {}, column {}; expected UTF-8 JSON", error.line(), error.column()))
 }
 

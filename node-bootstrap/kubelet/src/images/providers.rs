@@ -82,8 +82,8 @@ impl Providers {
     pub fn load(settings: &ImageSettings) -> Result<Self, ProviderConfigError> {
         let (Some(path), Some(bin_dir)) = (&settings.provider_config, &settings.provider_bin_dir) else { return Ok(Self::default()) };
         let invalid = |problem: String| ProviderConfigError { path: path.clone(), problem };
-        let text = std::fs::read_to_string(path).map_err(|error| invalid(error.to_string()))?;
-        let Self { providers, .. } = serde_norway::from_str(text.trim_start_matches('\u{feff}')).map_err(|error| invalid(error.to_string()))?;
+        let saved = std::fs::read(path).map_err(|error| invalid(error.to_string()))?;
+        let Self { providers, .. } = wheelhouse_base::document::parse(saved).map_err(|error| invalid(error.to_string()))?;
         for provider in &providers {
             provider.validate(bin_dir).map_err(|problem| invalid(format!("provider {:?}: {problem}", provider.name)))?;
         }

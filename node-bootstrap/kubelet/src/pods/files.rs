@@ -53,7 +53,7 @@ fn read(folder: &Path, node: &str) -> BTreeMap<String, Arc<Pod>> {
         if hidden || !small {
             continue;
         }
-        match std::fs::read_to_string(&path).map_err(|error| error.to_string()).and_then(|text| parse(&text, node)) {
+        match wheelhouse_runtime::files::read_text(&path).map_err(|error| error.to_string()).and_then(|text| parse(&text, node)) {
             Ok(pod) => drop(pods.insert(meta(&pod.metadata.uid).to_owned(), Arc::new(pod))),
             Err(error) => tracing::warn!(file = %path.display(), error, "skipped an invalid static pod manifest"),
         }
@@ -63,7 +63,7 @@ fn read(folder: &Path, node: &str) -> BTreeMap<String, Arc<Pod>> {
 
 /// A manifest as a pod of this node, with the API's defaults.
 fn parse(text: &str, node: &str) -> Result<Pod, String> {
-    let value: Value = serde_norway::from_str(text).map_err(|error| error.to_string())?;
+    let value: Value = wheelhouse_base::document::parse(text).map_err(|error| error.to_string())?;
     let mut pod: Pod = wheelhouse_kinds::typed::from_value(&value).map_err(|error| error.to_string())?;
     let name = pod.metadata.name.clone().filter(|name| !name.is_empty()).ok_or("metadata.name is required")?;
     let spec = pod.spec.as_mut().filter(|spec| !spec.containers.is_empty()).ok_or("spec.containers is required")?;

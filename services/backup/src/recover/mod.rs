@@ -172,9 +172,8 @@ pub(super) fn open_existing(location: &str) -> anyhow::Result<Bucket> {
 }
 
 pub(super) fn read_key(file: &Path) -> anyhow::Result<RecoveryKey> {
-    let bytes = std::fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
-    // The key is ASCII, so this also reads a file that was saved as UTF-16.
-    let text: String = bytes.into_iter().filter(|byte| matches!(byte, 1..=127)).map(char::from).collect();
+    let saved = std::fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
+    let text = wheelhouse_base::text::decode_lossy(&saved);
     text.parse().with_context(|| format!("{} is not a recovery key", file.display()))
 }
 

@@ -82,8 +82,8 @@ pub async fn run(connection: &Connection, output: Output, command: Command) -> R
 
 fn read_request(name: String, file: &Path) -> Result<DestinationRequest, CliError> {
     let text = read_file(file)?;
-    let request: DestinationRequest =
-        serde_norway::from_str(&text).map_err(|error| CliError::Failed(format!("{} is not a valid destination: {error}", file.display())))?;
+    let request: DestinationRequest = wheelhouse_base::document::parse(text)
+        .map_err(|error| CliError::Failed(format!("{} is not a valid destination: {error}", file.display())))?;
     if !request.name.is_empty() && request.name != name {
         return Err(CliError::Usage(format!("the file is for destination {:?}, not {name:?}", request.name)));
     }

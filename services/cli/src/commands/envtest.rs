@@ -97,7 +97,7 @@ async fn listen(address: SocketAddr) -> Result<TcpListener, CliError> {
 }
 
 fn read(path: &Path) -> Result<String, CliError> {
-    std::fs::read_to_string(path).map_err(|error| CliError::file(path, error))
+    wheelhouse_runtime::files::read_text(path).map_err(|error| CliError::file(path, error))
 }
 
 fn failed<E: Display>(action: impl Display) -> impl FnOnce(E) -> CliError {

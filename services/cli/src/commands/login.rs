@@ -5,21 +5,18 @@ mod browser;
 mod callback;
 pub mod job;
 
-use std::io::{BufRead, IsTerminal, Read};
+use std::io::IsTerminal;
 
 use serde_json::json;
-use wheelhouse_client::text_file;
 use wheelhouse_tenant_client::types::parse::trim;
 use wheelhouse_tenant_client::{Config, Overrides};
 
 use super::cluster::confirm;
+use super::provider::read_input;
 use crate::api::Api;
 use crate::args::{Connection, Output};
 use crate::error::CliError;
 use crate::{output, profiles};
-
-/// An API key has 66 characters; more input than this is not a key.
-const MAX_INPUT_BYTES: u64 = 1024;
 
 /// Verifies an API key with the service and saves it.
 pub async fn login(connection: &Connection, output: Output) -> Result<(), CliError> {
@@ -41,21 +38,22 @@ pub async fn login(connection: &Connection, output: Output) -> Result<(), CliErr
     Ok(())
 }
 
+/// The first line of standard input.
 fn read_key() -> Result<String, CliError> {
-    let interactive = std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
+    if !std::io::stdin().is_terminal() {
+        return Ok(read_input()?.lines().next().unwrap_or_default().to_owned());
+    }
+    let interactive = std::io::stderr().is_terminal();
     if interactive {
         eprint!("API key: ");
     }
-    let mut line = Vec::new();
-    let read = std::io::stdin().lock().take(MAX_INPUT_BYTES).read_until(b'\n', &mut line);
+    let mut key = String::new();
+    let read = std::io::stdin().read_line(&mut key);
     if interactive {
         // Erases the pasted key from the screen.
         eprint!("\x1b[A\x1b[2K");
     }
-    // In the UTF-16 that PowerShell writes, the line feed has a second byte.
-    line.extend((line.starts_with(b"\xff\xfe") && line.len() % 2 == 1).then_some(0));
-    let key = read.and_then(|_| text_file::decode(&line).ok_or_else(|| std::io::Error::other("it is not text")));
-    key.map_err(|error| CliError::Usage(format!("cannot read the API key from standard input: {error}")))
+    read.map(|_| key).map_err(|error| CliError::Usage(format!("cannot read the API key from standard input: {error}")))
 }
 
 /// Removes the key from the profile. A login is revoked, and another key needs a confirmation. The endpoint and the CA stay for the next login.

@@ -7,7 +7,8 @@ use clap::ArgGroup;
 use clap::builder::PossibleValuesParser;
 use serde_json::json;
 use wheelhouse_base::phrases::ALREADY_EXISTS;
-use wheelhouse_client::text_file;
+use wheelhouse_base::{document, text};
+use wheelhouse_runtime::files::read_text;
 use wheelhouse_tenant_client::types::parse::trim;
 use wheelhouse_tenant_client::types::{IdentityProvider, IdentityProviderRequest, Preset};
 
@@ -197,12 +198,12 @@ async fn test(api: &Api, output: Output, name: &str) -> Result<(), CliError> {
 fn read_provider(file: &Path) -> Result<IdentityProviderRequest, CliError> {
     let text = read_file(file)?;
     let text = without_read_only_fields(&text).unwrap_or(text);
-    serde_norway::from_str(&text).map_err(|error| CliError::Failed(format!("{} is not a valid identity provider: {error}", file.display())))
+    document::parse(text).map_err(|error| CliError::Failed(format!("{} is not a valid identity provider: {error}", file.display())))
 }
 
 /// Drops what `provider get` shows and a request must not have. `None` if there is nothing to drop, so that errors name the file's own lines.
 fn without_read_only_fields(text: &str) -> Option<String> {
-    let mut provider: serde_norway::Value = serde_norway::from_str(text).ok()?;
+    let mut provider: serde_norway::Value = document::parse(text).ok()?;
     let login = provider.get_mut("login")?.as_mapping_mut()?;
     let dropped = ["hasClientSecret", "redirectURI"].map(|field| login.shift_remove(field).is_some());
     if dropped.contains(&true) { serde_norway::to_string(&provider).ok() } else { None }
@@ -210,17 +211,17 @@ fn without_read_only_fields(text: &str) -> Option<String> {
 
 /// `-` is standard input.
 pub(super) fn read_file(file: &Path) -> Result<String, CliError> {
-    if file == Path::new("-") { read_input() } else { text_file::read(file).map_err(|error| CliError::file(file, error)) }
+    if file == Path::new("-") { read_input() } else { read_text(file).map_err(|error| CliError::file(file, error)) }
 }
 
-fn read_input() -> Result<String, CliError> {
+pub(super) fn read_input() -> Result<String, CliError> {
     let mut bytes = Vec::new();
     let failed = |reason: &str| CliError::Usage(format!("cannot read standard input: {reason}"));
     let length = std::io::stdin().lock().take(MAX_INPUT_BYTES).read_to_end(&mut bytes).map_err(|error| failed(&error.to_string()))?;
     if length as u64 == MAX_INPUT_BYTES {
         return Err(failed("it is too long"));
     }
-    text_file::decode(&bytes).ok_or_else(|| failed("it is not text"))
+    text::decode(&bytes).map(String::from).map_err(|error| failed(&error.to_string()))
 }
 
 #[cfg(test)]

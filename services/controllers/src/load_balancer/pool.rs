@@ -17,7 +17,7 @@ impl FromStr for Pool {
     type Err = InvalidRange;
 
     fn from_str(text: &str) -> Result<Self, InvalidRange> {
-        let entries = text.trim_start_matches('\u{feff}').split([',', '\n']).map(str::trim).filter(|entry| !entry.is_empty());
+        let entries = wheelhouse_base::text::trim(text).split([',', '\n']).map(str::trim).filter(|entry| !entry.is_empty());
         entries.map(|entry| range(entry).ok_or_else(|| InvalidRange(entry.chars().take(100).collect()))).collect::<Result<_, _>>().map(Self)
     }
 }

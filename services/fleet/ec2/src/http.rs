@@ -43,7 +43,6 @@ pub struct Http(Client<Dial, Full<Bytes>>);
 impl Http {
     /// Trusts the authorities in `pem` for https; plain http needs none.
     pub fn new(pem: &[u8]) -> Result<Self, rustls::Error> {
-        let pem = pem.strip_prefix("\u{feff}".as_bytes()).unwrap_or(pem);
         let roots: Vec<CertificateDer<'static>> = CertificateDer::pem_slice_iter(pem).filter_map(Result::ok).collect();
         let config = TlsOptions { roots, identity: None }.config(&[b"http/1.1"])?;
         let dial = Dial { tls: TlsConnector::from(Arc::new(config)) };

@@ -24,8 +24,9 @@ async fn main() -> anyhow::Result<()> {
     let config = Config::parse();
     let _telemetry = telemetry::init("wheelhouse-ec2", if config.json_logs { LogFormat::Json } else { LogFormat::Human })?;
     let system = wheelhouse_client::kubeconfig::client_of_file(&config.kubeconfig).context("--kubeconfig")?.user_agent("wheelhouse-ec2");
-    let authorities = std::fs::read(&config.ca_file).with_context(|| format!("cannot read {}", config.ca_file.display()))?;
-    let mut aws = aws_config::defaults(BehaviorVersion::v2026_01_12()).http_client(Http::new(&authorities)?);
+    let authorities =
+        wheelhouse_runtime::files::read_certificates(&config.ca_file).with_context(|| format!("cannot read {}", config.ca_file.display()))?;
+    let mut aws = aws_config::defaults(BehaviorVersion::v2026_01_12()).http_client(Http::new(authorities.as_bytes())?);
     // Answers are read whole, within a limit of their own.
     aws = aws.stalled_stream_protection(StalledStreamProtectionConfig::disabled());
     if let Some(url) = &config.endpoint_url {

@@ -29,9 +29,8 @@ pub(crate) fn from_variables(variables: impl Iterator<Item = (String, String)>) 
     }
     let mut options = ClientOptions::new();
     if let Some((_, path)) = variables.iter().find(|(name, path)| name == "AWS_CA_BUNDLE" && !path.is_empty()) {
-        let pem = std::fs::read(path).map_err(|error| OpenError::CaBundle(path.clone(), error))?;
-        let pem = pem.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&pem);
-        options = Certificate::from_pem_bundle(pem)?.into_iter().fold(options, ClientOptions::with_root_certificate);
+        let pem = wheelhouse_runtime::files::read_certificates(path).map_err(|error| OpenError::CaBundle(path.clone(), error))?;
+        options = Certificate::from_pem_bundle(pem.as_bytes())?.into_iter().fold(options, ClientOptions::with_root_certificate);
     }
     let parse = |(name, value): (String, String)| Some((name.to_ascii_lowercase().parse::<AmazonS3ConfigKey>().ok()?, value));
     let mut settings: Vec<_> = variables.into_iter().filter_map(parse).collect();

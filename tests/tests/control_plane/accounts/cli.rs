@@ -24,6 +24,7 @@ pub fn errors_name_the_next_step(tenant: &Tenant) {
         ("node-group scale demo small --desired 2", 1, "--max"),
         ("node-group create demo other", 1, "--instance-types"),
         ("cluster list --ca wheelhouse/config.json", 2, "no PEM certificate"),
+        ("cluster list --ca /dev/null", 2, "the file is empty"),
         ("cluster get demo --wait 5m", 2, "--wait=5m"),
         ("cluster suspend c-aaaaaaaaaa", 3, "not its ID"),
         ("host list", 1, "--kubeconfig"),

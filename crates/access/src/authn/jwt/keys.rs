@@ -4,6 +4,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use jsonwebtoken::{Algorithm, DecodingKey};
 use serde_json::Value;
+use wheelhouse_base::text;
 use wheelhouse_schema::untrusted;
 
 use super::{Refusal, Token};
@@ -32,8 +33,7 @@ struct Key {
 impl KeySet {
     /// Skips keys of other types and uses (RFC 7517, section 5). The error quotes nothing.
     pub fn parse(json: &[u8]) -> Result<Self, String> {
-        let json = json.strip_prefix("\u{feff}".as_bytes()).unwrap_or(json);
-        Self::from_json(&untrusted::from_slice::<Value>(json).unwrap_or_default())
+        Self::from_json(&untrusted::from_slice::<Value>(text::decode_lossy(json).as_bytes()).unwrap_or_default())
     }
 
     pub(super) fn from_json(set: &Value) -> Result<Self, String> {

@@ -24,9 +24,9 @@ enum Form {
 impl UserInfo {
     /// `None` unless the body is a JSON object or a signed JWT.
     pub fn parse(body: &[u8]) -> Option<Self> {
-        let text = std::str::from_utf8(body).ok()?.trim_start_matches('\u{feff}').trim();
+        let text = wheelhouse_base::text::decode(body).ok()?;
         let json = untrusted::from_slice::<Value>(text.as_bytes()).ok().filter(Value::is_object);
-        json.map(Form::Json).or_else(|| Token::parse(text).ok().map(Form::Signed)).map(Self)
+        json.map(Form::Json).or_else(|| Token::parse(text.trim()).ok().map(Form::Signed)).map(Self)
     }
 
     /// Whether the provider's mappings or rules mention the address, and the token does not say if

@@ -27,7 +27,7 @@ pub struct AuditFlags {
 impl AuditFlags {
     pub fn apply(&self, server: &ApiServer) -> Result<(), CliError> {
         let (Some(log), Some(policy)) = (&self.audit_log_path, &self.audit_policy_file) else { return Ok(()) };
-        let document = serde_norway::from_str(&read(policy)?).map_err(failed("read --audit-policy-file"))?;
+        let document = wheelhouse_base::document::parse(read(policy)?).map_err(failed("read --audit-policy-file"))?;
         let policy = Policy::parse(&document).map_err(failed("read --audit-policy-file"))?;
         let file = (log.as_os_str() != "-").then(|| File::options().create(true).append(true).mode(0o600).open(log));
         server.set_audit_policy(Some(Arc::new(policy)), false);

@@ -47,12 +47,12 @@ pub struct Encrypted<'a> {
 
 impl Decryptor {
     pub fn read(path: &Path) -> Result<Self, CliError> {
-        let text = wheelhouse_client::text_file::read(path).map_err(|error| CliError::file(path, error))?;
+        let text = wheelhouse_runtime::files::read_text(path).map_err(|error| CliError::file(path, error))?;
         Self::parse(&text).map_err(|reason| CliError::Failed(format!("{}: {reason}", path.display())))
     }
 
     fn parse(text: &str) -> Result<Self, String> {
-        let config: Value = serde_norway::from_str(text).map_err(|error| format!("the file is neither YAML nor JSON: {error}"))?;
+        let config: Value = wheelhouse_base::document::parse(text).map_err(|error| format!("the file is neither YAML nor JSON: {error}"))?;
         if config["kind"] != "EncryptionConfiguration" {
             return Err("the file is not an EncryptionConfiguration; pass the file of kube-apiserver's --encryption-provider-config".to_owned());
         }

@@ -95,7 +95,7 @@ impl Archive {
     /// `None` until a key has been created.
     pub fn public_key(&self) -> Result<Option<String>, CliError> {
         for path in [&self.key_file, &self.public_key_file] {
-            let text = match wheelhouse_client::text_file::read(path) {
+            let text = match wheelhouse_runtime::files::read_text(path) {
                 Err(error) if error.kind() == std::io::ErrorKind::NotFound => continue,
                 read => read.map_err(|error| CliError::file(path, error))?,
             };

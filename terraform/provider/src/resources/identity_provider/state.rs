@@ -111,7 +111,7 @@ pub fn from_api(attributes: &[Attribute], reported: &Json, known: &Json) -> Json
             (Kind::Objects(inner), Json::Array(items)) => {
                 items.iter().enumerate().map(|(index, item)| from_api(inner, item, &known[index])).collect()
             }
-            (_, Json::String(text)) if known.as_str().is_some_and(|known| known.trim_start_matches('\u{feff}') == text) => known.clone(),
+            (_, Json::String(text)) if known.as_str().is_some_and(|known| parse::trim(known) == parse::trim(text)) => known.clone(),
             (_, value) => value.clone(),
         };
         state.insert(attribute.name.to_owned(), value);
