@@ -14,6 +14,7 @@ use wheelhouse_kubelet::images::ImageSettings;
 use wheelhouse_kubelet::pinning::PinningSettings;
 use wheelhouse_kubelet::shutdown::ShutdownSettings;
 use wheelhouse_kubelet::spec::settings::ContainerSettings;
+use wheelhouse_runtime::files;
 use wheelhouse_tunnel::TunnelConfig;
 
 use crate::args::Place;
@@ -254,10 +255,7 @@ impl Layout {
     pub fn save(&self, path: &Path, text: &str) -> Result<(), LayoutError> {
         let failed = |source| LayoutError::File { path: path.to_owned(), source };
         fs::create_dir_all(path.parent().unwrap_or(&self.state)).map_err(failed)?;
-        let next = path.with_extension("next");
-        let mut file = fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&next).map_err(failed)?;
-        file.write_all(text.as_bytes()).and_then(|()| file.sync_all()).map_err(failed)?;
-        fs::rename(&next, path).map_err(failed)
+        files::replace(path, text, files::PRIVATE).map_err(failed)
     }
 
     pub fn text(&self, path: &Path) -> Result<String, LayoutError> {

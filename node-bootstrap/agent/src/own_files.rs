@@ -8,6 +8,7 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
+use wheelhouse_runtime::files;
 use wheelhouse_runtime::ignore_not_found;
 
 /// A JSON list of names. It exists only in a directory that had foreign entries at the join.
@@ -49,9 +50,7 @@ pub fn record_foreign(directory: &Path) -> io::Result<()> {
     if present.contains(RECORD) || present.iter().all(is_expected) {
         return Ok(());
     }
-    let file = fs::File::create(directory.join(RECORD))?;
-    serde_json::to_writer(&file, &present)?;
-    file.sync_all()
+    files::replace(&directory.join(RECORD), serde_json::to_vec(&present)?, files::PUBLIC)
 }
 
 /// The node's entries. Its file and the record come last, so a failed `leave` can be repeated.
@@ -69,7 +68,8 @@ fn is_known(directory: &Path, name: &str) -> bool {
         // Users fill this directory, and the node reads only archives.
         return names(&directory.join(name)).is_ok_and(|files| files.iter().all(|file| file.ends_with(".tar")));
     }
-    // An interrupted write leaves a `.next` file.
+    // An interrupted write leaves a draft, which was a `.next` file up to 0.5.0.
+    let name = files::target_of_draft(name).unwrap_or(name);
     NAMES.iter().any(|known| *known == name || Path::new(known).with_extension("next") == Path::new(name))
 }
 
@@ -101,6 +101,7 @@ mod tests {
     #[test]
     fn unknown_names_and_volumes_are_never_the_nodes() {
         assert_eq!(own(&["images/a.tar"], &["node.json", "serving.next", "postgres", "volumes"]), ["images", "serving.next", "node.json"]);
+        assert_eq!(own(&[], &[".client.pem.x7Kq2Z", ".notes.backup"]), [".client.pem.x7Kq2Z"]);
         assert!(own(&[], &["images/holiday.jpg"]).is_empty());
     }
 

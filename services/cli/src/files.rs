@@ -4,6 +4,8 @@ use std::io::{self, Write};
 use std::os::unix::fs::{MetadataExt, fchown};
 use std::path::Path;
 
+use wheelhouse_runtime::files;
+
 use crate::error::CliError;
 
 /// Replaces the file atomically with one of mode 0600. Follows a symbolic link, and keeps the owner when run under sudo.
@@ -14,14 +16,12 @@ pub fn write_private(path: &Path, content: &str) -> Result<(), CliError> {
         if previous.as_ref().is_some_and(|previous| !previous.is_file()) {
             return Err(io::Error::other("not a regular file"));
         }
-        let mut file = tempfile::NamedTempFile::new_in(target.parent().unwrap_or(&target))?;
+        let mut file = files::draft(&target, files::PRIVATE)?;
         if let Some(previous) = previous.filter(|_| rustix::process::geteuid().is_root()) {
-            fchown(&file, Some(previous.uid()), Some(previous.gid()))?;
+            fchown(file.as_file(), Some(previous.uid()), Some(previous.gid()))?;
         }
         file.write_all(content.as_bytes())?;
-        file.as_file().sync_all()?;
-        file.persist(&target)?;
-        Ok(())
+        file.commit()
     };
     write().map_err(|error| CliError::file(path, error))
 }

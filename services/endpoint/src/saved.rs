@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 
 use parking_lot::{Mutex, RwLock};
 use wheelhouse_base::fnv;
+use wheelhouse_runtime::files;
 
 use crate::table::{Edit, Outcome, Table};
 
@@ -118,12 +119,7 @@ impl Saver {
             unsaved.set_room(room);
             unsaved.table_bytes = text.len();
         }
-        let new = self.data_dir.join("routes.json.new");
-        let mut file = File::create(&new)?;
-        file.write_all(&text)?;
-        // Otherwise a power cut could leave an empty table, with which the endpoint does not start.
-        file.sync_all()?;
-        std::fs::rename(new, self.data_dir.join(FILE))?;
+        files::replace(&self.data_dir.join(FILE), &text, files::PUBLIC)?;
         let header = header(&text);
         std::fs::write(self.data_dir.join(JOURNAL), &header)?;
         Ok(text.len() + header.len())

@@ -216,14 +216,29 @@ mod tests {
     }
 
     #[test]
-    fn copy_that_cannot_be_replaced_is_deleted_and_written_later() {
+    fn copy_that_cannot_be_replaced_is_deleted() {
+        let folder = tempfile::tempdir().unwrap();
+        host_with_alice(&folder);
+        // The name of its draft is too long for the file system.
+        let long = "a".repeat(245);
+        std::fs::rename(folder.path().join("accounts/a.json"), folder.path().join(format!("accounts/{long}.json"))).unwrap();
+        let accounts = start(&folder);
+        accounts.set_local([long.clone()].into());
+        assert_eq!(members(&accounts, &long), ["acme:alice"]);
+        accounts.receive(&listed(&[&long], "2", "acme:bob"));
+        assert!(accounts.save().is_err());
+        assert!(members(&start(&folder), &long).is_empty());
+    }
+
+    #[test]
+    fn copy_that_cannot_be_written_is_written_later() {
         let folder = tempfile::tempdir().unwrap();
         let accounts = host_with_alice(&folder);
-        let obstacle = folder.path().join("accounts/a.json.new");
+        let obstacle = folder.path().join("accounts/a.json");
+        std::fs::remove_file(&obstacle).unwrap();
         std::fs::create_dir(&obstacle).unwrap();
         accounts.receive(&listed(&["a"], "2", "acme:bob"));
         assert!(accounts.save().is_err());
-        assert!(members(&start(&folder), "a").is_empty());
         std::fs::remove_dir(obstacle).unwrap();
         accounts.save().unwrap();
         assert_eq!(members(&start(&folder), "a"), ["acme:bob"]);

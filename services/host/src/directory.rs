@@ -40,6 +40,7 @@ use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
 use wheelhouse_kinds::fleet::control_plane_replica::ReplicaSpec;
 use wheelhouse_kinds::fleet::host::HostAddresses;
 use wheelhouse_pki::{Authority, ClusterBundle, SealingKey, SharedKey};
+use wheelhouse_runtime::files;
 use wheelhouse_runtime::removal::{self, Loss, Removal};
 use wheelhouse_schema::Minor;
 
@@ -190,7 +191,7 @@ impl Directory {
 
     pub fn text(&self, name: &str) -> Result<String, DirectoryError> {
         let path = self.path(name);
-        wheelhouse_runtime::files::read_text(&path).map_err(|source| DirectoryError::Read { path, source })
+        files::read_text(&path).map_err(|source| DirectoryError::Read { path, source })
     }
 
     /// Writes the operator's authority and key and a fresh host key.
@@ -260,13 +261,13 @@ impl Directory {
 
     /// Removes and overwrites the file: it holds a wrapped key. Missing is fine.
     pub fn remove_replica(&self, name: &str) -> Result<(), DirectoryError> {
-        // An interrupted write leaves the `.new` file.
-        let files = [format!("{ACTIVE}/{name}.json.new"), format!("{QUARANTINED}/{name}.json"), format!("{ACTIVE}/{name}.json")];
-        files.iter().try_for_each(|file| self.shred(file))
+        // An interrupted write leaves a draft, which was a `.new` file up to 0.5.0.
+        let drafts = files::leftovers(&self.path(ACTIVE), &format!("{name}.json"));
+        let named = [format!("{ACTIVE}/{name}.json.new"), format!("{QUARANTINED}/{name}.json"), format!("{ACTIVE}/{name}.json")];
+        drafts.into_iter().chain(named.map(|file| self.path(&file))).try_for_each(|path| self.shred(path))
     }
 
-    fn shred(&self, name: &str) -> Result<(), DirectoryError> {
-        let path = self.path(name);
+    fn shred(&self, path: PathBuf) -> Result<(), DirectoryError> {
         let shredded = || {
             let mut file = match OpenOptions::new().write(true).open(&path) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
@@ -307,16 +308,8 @@ impl Directory {
 
     /// Synced before it is renamed into place; readable by the owner only.
     fn write(&self, name: &str, content: &[u8]) -> Result<(), DirectoryError> {
-        let (path, fresh) = (self.path(name), self.path(&format!("{name}.new")));
-        let written = || {
-            let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&fresh)?;
-            file.write_all(content)?;
-            file.sync_all()?;
-            fs::rename(&fresh, &path)?;
-            // The parent of a bare file name is the empty path.
-            File::open(path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new(".")))?.sync_all()
-        };
-        sync::blocking(written).map_err(|source| DirectoryError::Write { path: path.clone(), source })
+        let path = self.path(name);
+        sync::blocking(|| files::replace(&path, content, files::PRIVATE)).map_err(|source| DirectoryError::Write { path, source })
     }
 
     fn malformed(&self, name: &str, reason: impl std::fmt::Display) -> DirectoryError {

@@ -17,6 +17,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
+use wheelhouse_runtime::files;
 
 pub use propagation::{share, unshare};
 
@@ -130,7 +131,7 @@ pub fn claim(layout: &Layout, directory: &Path) -> Result<(), KubeletDirError> {
         foreign.retain(|name| name != CLAIM_FILE && !(KUBELET_ENTRIES.contains(&name.as_str()) && is_empty_directory(&directory.join(name))));
         let claim = Claim { state: layout.state().canonicalize().map_err(access(layout.state()))?, foreign };
         let file = directory.join(CLAIM_FILE);
-        serde_json::to_vec(&claim).map_err(io::Error::from).and_then(|json| fs::write(&file, json)).map_err(access(&file))?;
+        serde_json::to_vec(&claim).map_err(io::Error::from).and_then(|json| files::replace(&file, json, files::PUBLIC)).map_err(access(&file))?;
     }
     let link = layout.kubelet_link();
     if link.is_symlink() {

@@ -115,8 +115,7 @@ impl Builds {
     }
 
     pub fn save(&self) -> anyhow::Result<()> {
-        self.layout.save(&self.directory.join(STATE_FILE), &serde_json::to_string(&self.state)?)?;
-        Ok(File::open(&self.directory)?.sync_all()?)
+        Ok(self.layout.save(&self.directory.join(STATE_FILE), &serde_json::to_string(&self.state)?)?)
     }
 
     /// A full disk must not stop the node. The next start comes to the same result.

@@ -6,6 +6,7 @@ use std::net::IpAddr;
 
 use serde_json::{Value, json};
 use wheelhouse_net::{Chain, Cidr, Family, Ruleset, Set};
+use wheelhouse_runtime::files;
 use wheelhouse_tenant_types::mesh::PodEncryption;
 
 use crate::BRIDGE;
@@ -221,10 +222,7 @@ pub fn write_configuration(config: &Config, pod_cidrs: &[Cidr], mtu: u32) -> Res
         read => read.unwrap_or_default(),
     };
     let Some(wanted) = conflist::merge(&present, plugin).map(|list| list.to_string()) else { return Ok(()) };
-    // Runtimes and installers would load a name that ends in `.conflist`.
-    let fresh = config.cni_directory.join(format!(".{FILE}.next"));
-    let written =
-        std::fs::create_dir_all(&config.cni_directory).and_then(|()| std::fs::write(&fresh, wanted)).and_then(|()| std::fs::rename(&fresh, &path));
+    let written = std::fs::create_dir_all(&config.cni_directory).and_then(|()| files::replace(&path, wanted, files::PUBLIC));
     written.map_err(|source| NetworkError::Write { path, source })
 }
 

@@ -15,11 +15,11 @@ use std::io::{self, ErrorKind};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
-use wheelhouse_runtime::ignore_not_found;
+use wheelhouse_runtime::{files, ignore_not_found};
 
 pub(super) const RECORD: &str = "vol_data.json";
-/// A record that is being written.
-pub(super) const NEW_RECORD: &str = "vol_data.json.new";
+/// The draft of a record, up to 0.5.0.
+const NEW_RECORD: &str = "vol_data.json.new";
 pub(super) const POD_VOLUMES: &str = "volumes/kubernetes.io~csi";
 pub(super) const POD_DEVICES: &str = "volumeDevices/kubernetes.io~csi";
 pub(super) const PLUGIN: &str = "plugins/kubernetes.io/csi";
@@ -40,11 +40,15 @@ pub fn remove_unpublished(pod_folder: &Path) -> io::Result<()> {
         if folder.join(RECORD).exists() {
             return Err(io::Error::other(format!("the CSI volume in {} is not unpublished yet", folder.display())));
         }
-        for path in [folder.join(NEW_RECORD), folder.join(TARGET), folder] {
-            remove(&path)?;
-        }
+        remove(&folder.join(TARGET))?;
+        remove_folder(&folder)?;
     }
     remove(&volumes)
+}
+
+/// Removes a volume's folder, and the drafts of its record that a crash has left there.
+pub(super) fn remove_folder(folder: &Path) -> io::Result<()> {
+    files::leftovers(folder, RECORD).into_iter().chain([folder.join(NEW_RECORD), folder.to_owned()]).try_for_each(|path| remove(&path))
 }
 
 /// Fails if a pod's volume still has files after it was unmounted: its driver keeps the data in the kubelet's directory `root` itself.

@@ -10,8 +10,9 @@ use std::path::{Path, PathBuf};
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use wheelhouse_runtime::files;
 
-use super::layout::{self, NEW_RECORD, PLUGIN, POD_DEVICES, POD_VOLUMES, RECORD, TARGET, UNSTAGING};
+use super::layout::{self, PLUGIN, POD_DEVICES, POD_VOLUMES, RECORD, TARGET, UNSTAGING};
 use super::volume::{Volume, sha256};
 
 /// The `pod_uid` of a volume that its driver failed to unstage after its last pod.
@@ -162,7 +163,8 @@ impl Records {
         }
         let (folder, changed) = (self.folder(key), Record { progress, ..record.clone() });
         if progress == Progress::Wanted {
-            [folder.join(RECORD), folder.join(NEW_RECORD), folder].iter().try_for_each(|path| layout::remove(path))?;
+            layout::remove(&folder.join(RECORD))?;
+            layout::remove_folder(&folder)?;
         } else {
             let (bytes, is_first) = (serde_json::to_vec(&changed)?, record.progress == Progress::Wanted);
             tokio::task::spawn_blocking(move || write(&folder, &bytes, is_first)).await??;
@@ -216,12 +218,9 @@ impl Records {
 
 fn write(folder: &Path, bytes: &[u8], is_first: bool) -> io::Result<()> {
     layout::create(folder)?;
-    let mut file = File::create(folder.join(NEW_RECORD))?;
-    file.write_all(bytes)?;
-    file.sync_all()?;
-    fs::rename(folder.join(NEW_RECORD), folder.join(RECORD))?;
+    files::replace(&folder.join(RECORD), bytes, files::PUBLIC)?;
     // The directories up to `pods` may be as new as the first record.
-    folder.ancestors().take(if is_first { 5 } else { 1 }).try_for_each(|folder| File::open(folder)?.sync_all())
+    folder.ancestors().skip(1).take(if is_first { 4 } else { 0 }).try_for_each(|folder| File::open(folder)?.sync_all())
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use parking_lot::{Mutex, MutexGuard};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use wheelhouse_runtime::files;
 
 /// A value with a copy in `<root>/checkpoints/<name>.json`. No file exists until the value differs from its default.
 pub struct Checkpoint<T> {
@@ -59,20 +60,10 @@ impl<T: Default + Serialize + DeserializeOwned> Checkpoint<T> {
         }
         let directory = self.path.parent().ok_or(io::ErrorKind::NotFound)?;
         fs::create_dir_all(directory)?;
-        replace_file(&self.path, &bytes)?;
+        files::replace(&self.path, &bytes, files::PRIVATE)?;
         *saved = bytes;
         Ok(())
     }
-}
-
-/// Replaces a file atomically and durably. Only its owner can read it.
-pub fn replace_file(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let staged = path.with_extension("next");
-    let mut file = fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&staged)?;
-    file.write_all(bytes)?;
-    file.sync_all()?;
-    fs::rename(staged, path)?;
-    path.parent().map_or(Ok(()), |directory| fs::File::open(directory)?.sync_all())
 }
 
 #[cfg(test)]

@@ -6,9 +6,9 @@ use std::{fs, io};
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use wheelhouse_runtime::files;
 
 use crate::cri::Image;
-use crate::devices::checkpoint::replace_file;
 
 pub(crate) struct Loaded {
     path: PathBuf,
@@ -48,7 +48,7 @@ impl Loaded {
         let mut state = self.state.lock();
         let mut next = state.clone();
         change(&mut next.names);
-        replace_file(&self.path, &serde_json::to_vec(&next)?)?;
+        files::replace(&self.path, serde_json::to_vec(&next)?, files::PRIVATE)?;
         *state = next;
         Ok(())
     }

@@ -10,10 +10,10 @@ use std::{fs, io};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use wheelhouse_base::Timestamp;
+use wheelhouse_runtime::files;
 
 use super::keyring::{Credential, repository};
 use crate::cri::Image;
-use crate::devices::checkpoint::replace_file;
 
 /// Proofs kept per image. A secret whose proof was dropped costs one more request to the registry.
 const MAX_PROOFS: usize = 200;
@@ -101,7 +101,7 @@ impl Records {
     }
 
     fn save(&self, state: &State) -> io::Result<()> {
-        replace_file(&self.path, &serde_json::to_vec(state)?)
+        files::replace(&self.path, serde_json::to_vec(state)?, files::PRIVATE)
     }
 }
 

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use parking_lot::Mutex;
 use serde_json::{Value, json};
+use wheelhouse_runtime::files;
 use wheelhouse_runtime::ignore_not_found;
 
 use crate::spec::user_namespace::{IDS_PER_POD, IdRange};
@@ -73,11 +74,7 @@ fn read(folder: &Path) -> io::Result<Option<IdRange>> {
 /// Writes the kubelet's format.
 fn write(folder: &Path, range: IdRange) -> io::Result<()> {
     let mappings = json!([{"hostId": range.first, "containerId": 0, "length": IDS_PER_POD}]);
-    let temporary = folder.join(FILE).with_extension("next");
-    let mut file = File::create(&temporary)?;
-    file.write_all(json!({"uidMappings": mappings, "gidMappings": mappings}).to_string().as_bytes())?;
-    file.sync_all()?;
-    fs::rename(temporary, folder.join(FILE))
+    files::replace(&folder.join(FILE), json!({"uidMappings": mappings, "gidMappings": mappings}).to_string(), files::PUBLIC)
 }
 
 #[cfg(test)]

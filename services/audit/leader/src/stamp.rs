@@ -13,6 +13,7 @@ use std::time::SystemTime;
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use wheelhouse_base::Timestamp;
+use wheelhouse_runtime::files;
 
 use crate::Leading;
 
@@ -82,12 +83,10 @@ fn read(path: &Path) -> io::Result<Option<Continuity>> {
 }
 
 fn write(path: &Path, continuity: Continuity) -> io::Result<()> {
-    let draft = path.with_extension("new");
-    let mut file = File::create(&draft)?;
+    let mut file = files::draft(path, files::PUBLIC)?;
     let stamp = Stamp { continuity, file: Identity::of(&file.metadata()?) };
     file.write_all(&serde_json::to_vec(&stamp)?)?;
-    file.sync_all()?;
-    fs::rename(draft, path)
+    file.commit()
 }
 
 #[cfg(test)]

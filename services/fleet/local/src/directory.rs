@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 use rustix::fs::{FlockOperation, flock};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use wheelhouse_runtime::files;
 use wheelhouse_runtime::removal::{self, Loss};
 
 /// Of a machine, in its folder.
@@ -168,14 +169,15 @@ impl Directory {
     }
 
     pub fn set_network(&self, number: u8) -> io::Result<()> {
-        fs::write(self.root.join("network"), format!("{number}\n"))
+        files::replace(&self.root.join("network"), format!("{number}\n"), files::PUBLIC)
     }
 }
 
 fn names(folder: &Path) -> io::Result<Vec<String>> {
     let mut names = Vec::new();
     for entry in fs::read_dir(folder)? {
-        names.extend(entry?.file_name().into_string().ok().filter(|name| !name.ends_with(".next")));
+        // An interrupted write leaves a draft, which was a `.next` file up to 0.5.0.
+        names.extend(entry?.file_name().into_string().ok().filter(|name| files::target_of_draft(name).is_none() && !name.ends_with(".next")));
     }
     names.sort();
     Ok(names)
@@ -192,10 +194,7 @@ fn read<T: DeserializeOwned>(path: &Path) -> io::Result<Option<T>> {
 
 /// Readable by root alone.
 fn write(path: &Path, value: &impl Serialize) -> io::Result<()> {
-    let next = path.with_extension("next");
-    let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&next)?;
-    file.write_all(serde_json::to_string_pretty(value)?.as_bytes())?;
-    fs::rename(next, path)
+    files::replace(path, serde_json::to_string_pretty(value)?, files::PRIVATE)
 }
 
 #[cfg(test)]

@@ -79,6 +79,17 @@ fn suspended_cluster_survives_the_replacement_of_all_hosts() {
 
 #[test]
 fn replica_starts_once_its_file_can_be_written() {
+    /// Keeps a file from being replaced, which permissions cannot do for root.
+    struct Mounted(std::path::PathBuf);
+    impl Drop for Mounted {
+        fn drop(&mut self) {
+            let _ = std::process::Command::new("umount").arg(&self.0).status();
+        }
+    }
+
+    if !rustix::process::geteuid().is_root() {
+        return wheelhouse_test_support::skip("mounting needs root");
+    }
     let mut service = Service::start();
     until_metric(&service, "host-b", "wheelhouse_host_replicas ", 1);
     service.stop();
@@ -88,15 +99,15 @@ fn replica_starts_once_its_file_can_be_written() {
     let mut content: Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
     content["opened"] = false.into();
     std::fs::write(&file, content.to_string()).unwrap();
-    let obstacle = file.with_extension("json.new");
-    std::fs::create_dir(&obstacle).unwrap();
+    assert!(std::process::Command::new("mount").arg("--bind").args([&file, &file]).status().unwrap().success());
+    let obstacle = Mounted(file);
 
     std::thread::scope(|scope| {
         let log = service.data().join("logs/host-b.log");
         scope.spawn(move || {
             let failed = |line: &str| line.contains("replica action failed") && line.contains("failed to write");
             until("the write fails", SOON, || std::fs::read_to_string(&log).unwrap().lines().any(failed).then_some(()));
-            std::fs::remove_dir(obstacle).unwrap();
+            drop(obstacle);
         });
         service.up();
     });

@@ -11,6 +11,7 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value;
 use wheelhouse_net::{Cidr, alone};
+use wheelhouse_runtime::files;
 use wheelhouse_tenant_types::mesh::PORT;
 
 use super::changes::{Changes, Dump};
@@ -56,7 +57,8 @@ impl Device {
             Err(ProgramError::Spawn(..)) => Err(DeviceError::NoTools),
             Err(_) => {
                 let device = Self::of(Programs::here().run("wg", &["genkey"], "")?)?;
-                save(path, &device.private_key).map_err(|error| DeviceError::Key { path: path.to_owned(), error })?;
+                files::replace(path, format!("{}\n", device.private_key), files::PRIVATE)
+                    .map_err(|error| DeviceError::Key { path: path.to_owned(), error })?;
                 Ok(device)
             }
             Ok(device) => Ok(device),
@@ -162,13 +164,4 @@ fn start_in_userspace(name: &str) -> Result<(), DeviceError> {
         }
     }
     Err(DeviceError::NoWireGuard)
-}
-
-fn save(path: &Path, key: &str) -> io::Result<()> {
-    let next = path.with_extension("next");
-    let _ = fs::remove_file(&next);
-    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&next)?;
-    writeln!(file, "{key}")?;
-    file.sync_all()?;
-    fs::rename(next, path)
 }
