@@ -13,6 +13,7 @@ use tokio::net::TcpListener;
 use tokio::sync::{Notify, watch};
 use tokio_rustls::TlsAcceptor;
 use tower::ServiceExt;
+use wheelhouse_runtime::accept;
 use wheelhouse_runtime::first_bytes;
 use wheelhouse_runtime::handover::Handover;
 use wheelhouse_runtime::proxies::{ProxyNetwork, client_address};
@@ -61,15 +62,7 @@ async fn accept(
     tokio::pin!(stop);
     loop {
         let (mut tcp, peer) = tokio::select! {
-            accepted = listener.accept() => match accepted {
-                Ok(accepted) => accepted,
-                // Out of file handles, or a connection that died in the queue: the next one may do.
-                Err(error) => {
-                    tracing::warn!(%error, "failed to accept a connection");
-                    tokio::task::yield_now().await;
-                    continue;
-                }
-            },
+            accepted = accept::next(|| listener.accept()) => accepted,
             () = &mut stop => break,
         };
         let (acceptor, router, mut draining) = (acceptor.clone(), router.clone(), connections.subscribe());

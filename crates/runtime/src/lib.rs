@@ -7,6 +7,7 @@
 //! Nothing here is global but the log subscriber, which the `tracing` crate wants to be, the origin of the [`ticks`], and what a thread
 //! knows about the task that it polls.
 
+pub mod accept;
 pub mod boxed;
 pub mod budget;
 pub mod certificate_expiry;

@@ -1,13 +1,19 @@
 //! The plain-HTTP port of a process: `/metrics`, `/healthz` and the like. GET only, one answer a connection.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use http::header::{CONTENT_TYPE, HeaderValue};
+use http::{Method, Request, Response, StatusCode};
+use hyper::body::Incoming;
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper_util::rt::TokioIo;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 
-use crate::{Stop, Tasks};
+use crate::{Stop, Tasks, accept};
 
 /// A scraper's request line and headers fit easily.
 const MAX_HEAD: usize = 8 * 1024;
@@ -41,9 +47,7 @@ pub fn serve(tasks: &Tasks, listener: TcpListener, page: impl Fn(&str) -> Option
     tasks.spawn("status-server", async move {
         loop {
             let Ok(permit) = Arc::clone(&connections).acquire_owned().await else { return };
-            let Some(accepted) = stop.or(listener.accept()).await else { return };
-            // Out of file handles, most likely: the permit paces the retries.
-            let Ok((stream, _)) = accepted else { continue };
+            let Some((stream, _)) = stop.or(accept::next(|| listener.accept())).await else { return };
             let page = Arc::clone(&page);
             inner.spawn("status-request", async move {
                 let _permit = permit;
@@ -54,38 +58,26 @@ pub fn serve(tasks: &Tasks, listener: TcpListener, page: impl Fn(&str) -> Option
     });
 }
 
-async fn answer(mut stream: TcpStream, page: &(impl Fn(&str) -> Option<Page> + ?Sized)) -> std::io::Result<()> {
-    let mut head = Vec::new();
-    while !head.windows(4).any(|w| w == b"\r\n\r\n") {
-        if head.len() > MAX_HEAD || stream.read_buf(&mut head).await? == 0 {
-            return Ok(());
-        }
-    }
-    let line = head.split(|b| *b == b'\r').next().unwrap_or_default();
-    let line = String::from_utf8_lossy(line);
-    let mut words = line.split(' ');
-    let page = match (words.next(), words.next()) {
-        (Some("GET"), Some(target)) => page(target.split('?').next().unwrap_or_default()),
-        _ => Some(Page { status: 405, body: "only GET is served here\n".to_owned() }),
+async fn answer(stream: TcpStream, page: &impl Fn(&str) -> Option<Page>) -> hyper::Result<()> {
+    let respond = |request: Request<Incoming>| {
+        let Page { status, body } = match *request.method() {
+            Method::GET => page(request.uri().path()).unwrap_or_else(|| Page { status: 404, body: "not found\n".to_owned() }),
+            _ => Page { status: 405, body: "only GET is served here\n".to_owned() },
+        };
+        let mut response = Response::new(body);
+        *response.status_mut() = StatusCode::from_u16(status).unwrap_or(StatusCode::SERVICE_UNAVAILABLE);
+        response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/plain; version=0.0.4; charset=utf-8"));
+        std::future::ready(Ok::<_, Infallible>(response))
     };
-    let Page { status, body } = page.unwrap_or_else(|| Page { status: 404, body: "not found\n".to_owned() });
-    let reason = match status {
-        200 => "OK",
-        404 => "Not Found",
-        405 => "Method Not Allowed",
-        _ => "Service Unavailable",
-    };
-    let head = format!(
-        "HTTP/1.1 {status} {reason}\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\nContent-Length: {}\r\nConnection: close\r\n\r\n",
-        body.len()
-    );
-    stream.write_all(head.as_bytes()).await?;
-    stream.write_all(body.as_bytes()).await?;
-    stream.shutdown().await
+    let mut http = http1::Builder::new();
+    http.keep_alive(false).half_close(true).title_case_headers(true).max_buf_size(MAX_HEAD);
+    http.serve_connection(TokioIo::new(stream), service_fn(respond)).await
 }
 
 #[cfg(test)]
 mod tests {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
     use super::*;
 
     async fn get(address: std::net::SocketAddr, request: &str) -> String {

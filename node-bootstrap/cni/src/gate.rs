@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 use tokio::net::UnixListener;
 use tokio::sync::mpsc;
+use wheelhouse_runtime::accept;
 
 /// In the plugin's data directory.
 const SOCKET: &str = "policy.sock";
@@ -108,7 +109,7 @@ async fn listen<E>(data_directory: &Path, events: &mpsc::Sender<E>, wrap: fn(Req
     let _ = std::fs::remove_file(&socket);
     let listener = UnixListener::bind(&socket)?;
     loop {
-        let (stream, _) = listener.accept().await?;
+        let (stream, _) = accept::next(|| listener.accept()).await;
         let Ok(Some(request)) = tokio::time::timeout(READ_TIMEOUT, Request::read(stream)).await else { continue };
         if events.send(wrap(request)).await.is_err() {
             return Ok(());

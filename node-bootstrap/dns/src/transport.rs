@@ -8,6 +8,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
 use tokio::sync::Semaphore;
 use wheelhouse_runtime::Tasks;
+use wheelhouse_runtime::accept;
 
 use crate::server::{Server, Taken};
 use crate::shared_port;
@@ -68,8 +69,7 @@ pub fn serve_streams(tasks: &Tasks, listener: TcpListener, server: Arc<Server>) 
     let connections = Arc::new(Semaphore::new(MAX_CONNECTIONS));
     tasks.spawn("dns streams", async move {
         loop {
-            let Some(accepted) = stop.or(listener.accept()).await else { return };
-            let Ok((stream, peer)) = accepted else { continue };
+            let Some((stream, peer)) = stop.or(accept::next(|| listener.accept())).await else { return };
             let Ok(permit) = Arc::clone(&connections).try_acquire_owned() else { continue };
             let server = Arc::clone(&server);
             owner.spawn("dns connection", async move {

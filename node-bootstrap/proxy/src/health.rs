@@ -18,6 +18,7 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use wheelhouse_base::{Clock, SystemClock, Timestamp};
 use wheelhouse_runtime::Tasks;
+use wheelhouse_runtime::accept;
 
 use crate::facts::ServiceName;
 
@@ -146,9 +147,7 @@ pub fn serve(tasks: &Tasks, listener: TcpListener, answer: impl Fn(&str) -> Answ
     let mut stop = tasks.stop_signal();
     tasks.spawn("health", async move {
         loop {
-            let Some(accepted) = stop.or(listener.accept()).await else { return };
-            // Out of descriptors, or a peer that hung up at once: the next accept tells.
-            let Ok((stream, _)) = accepted else { continue };
+            let Some((stream, _)) = stop.or(accept::next(|| listener.accept())).await else { return };
             let answer = answer.clone();
             let service = service_fn(move |request: Request<hyper::body::Incoming>| {
                 let (status, document) = answer(request.uri().path());

@@ -14,6 +14,7 @@ use tokio::process::Command;
 use tokio::sync::{Semaphore, oneshot};
 use wheelhouse_base::tunnel::{API_PATH, CLIENT_HEADER};
 use wheelhouse_runtime::Tasks;
+use wheelhouse_runtime::accept;
 
 use crate::{API_ADDRESS, TunnelConfig, dial};
 
@@ -25,9 +26,6 @@ const OLD_INTERFACE: &str = "wheelhouse-api";
 
 /// Between attempts to listen; another program may have the port.
 const RETRY: Duration = Duration::from_secs(10);
-
-/// When accepting fails (file handles, mostly), a pause keeps the loop from spinning.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 /// Clients at once: what runs on a node and talks to the API, several times over.
 const MAX_CLIENTS: usize = 2_000;
@@ -60,22 +58,14 @@ pub async fn serve(config: Arc<TunnelConfig>, listening: oneshot::Sender<()>, ta
     let clients = Arc::new(Semaphore::new(MAX_CLIENTS));
     loop {
         let Ok(place) = Arc::clone(&clients).acquire_owned().await else { return };
-        match stop.or(listener.accept()).await {
-            None => return,
-            Some(Ok((client, from))) => {
-                let config = Arc::clone(&config);
-                tasks.spawn("api-client", async move {
-                    let _place = place;
-                    if let Err(error) = carry(&config, client, from).await {
-                        tracing::debug!(%from, %error, "failed to proxy an in-cluster API connection");
-                    }
-                });
+        let Some((client, from)) = stop.or(accept::next(|| listener.accept())).await else { return };
+        let config = Arc::clone(&config);
+        tasks.spawn("api-client", async move {
+            let _place = place;
+            if let Err(error) = carry(&config, client, from).await {
+                tracing::debug!(%from, %error, "failed to proxy an in-cluster API connection");
             }
-            Some(Err(error)) => {
-                tracing::warn!(%error, "failed to accept an in-cluster API connection");
-                tokio::time::sleep(ACCEPT_PAUSE).await;
-            }
-        }
+        });
     }
 }
 

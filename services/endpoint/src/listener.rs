@@ -10,6 +10,7 @@ use parking_lot::{Mutex, RwLock};
 use tokio::net::TcpListener;
 use wheelhouse_base::{ClusterId, HostName};
 use wheelhouse_runtime::Tasks;
+use wheelhouse_runtime::accept;
 use wheelhouse_runtime::proxies::ProxyNetwork;
 
 use crate::connection;
@@ -22,9 +23,6 @@ use crate::table::{Candidate, Route, Table};
 
 /// How long a host is avoided after a connection to it failed. Its stream or the next attempt says sooner if it is back.
 const EJECTION: Duration = Duration::from_secs(5);
-
-/// When accepting fails (file handles, mostly), a pause keeps the loop from spinning.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 /// A cluster's limits hold for this many nodes, and grow in proportion beyond. At the default, each node has eight connections.
 const NODES_PER_LIMIT: u64 = 1250;
@@ -225,15 +223,7 @@ fn leave<K: std::hash::Hash + Eq>(counts: &mut HashMap<K, usize>, key: &K) {
 pub fn serve(accepting: &Tasks, connections: &Tasks, endpoint: Arc<Endpoint>, listener: TcpListener) {
     let (mut stop, connections) = (accepting.stop_signal(), connections.clone());
     accepting.spawn("accept", async move {
-        while let Some(accepted) = stop.or(listener.accept()).await {
-            let (stream, client) = match accepted {
-                Ok(accepted) => accepted,
-                Err(error) => {
-                    tracing::warn!(%error, "failed to accept a connection");
-                    tokio::time::sleep(ACCEPT_PAUSE).await;
-                    continue;
-                }
-            };
+        while let Some((stream, client)) = stop.or(accept::next(|| listener.accept())).await {
             let Some(admitted) = endpoint.admit() else {
                 endpoint.metrics.ended("limit");
                 continue;

@@ -16,6 +16,7 @@ use wheelhouse_apiserver::security::Closable;
 use wheelhouse_apiserver::{ApiServer, ConnectionInfo, serve_connection};
 use wheelhouse_base::{ClusterId, ReplicaId};
 use wheelhouse_replication::GroupId;
+use wheelhouse_runtime::accept;
 use wheelhouse_runtime::boxed::{self, BoxStream};
 use wheelhouse_runtime::cpu_time::{CpuBudget, meter_with};
 use wheelhouse_runtime::{Tasks, proxy};
@@ -31,9 +32,6 @@ const HANDSHAKE: Duration = Duration::from_secs(10);
 
 /// How long a client may hold one of its cluster's handshake slots. Allows for two retransmissions.
 const TLS_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// When accepting fails (file handles, mostly), a pause keeps the loop from spinning.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 /// A replica as connections need it.
 #[derive(Clone)]
@@ -122,25 +120,16 @@ pub fn serve(tasks: &Tasks, listener: TcpListener, serving: Serving, base_domain
     let (mut stop, inner) = (tasks.stop_signal(), tasks.clone());
     let base_domain = Arc::<str>::from(base_domain);
     tasks.spawn("clients-port", async move {
-        loop {
-            match stop.or(listener.accept()).await {
-                None => return,
-                Some(Ok((stream, _))) => {
-                    let (serving, base_domain) = (serving.clone(), Arc::clone(&base_domain));
-                    inner.spawn("client-handshake", async move {
-                        let begun = tokio::time::timeout(HANDSHAKE, begin(stream, &serving, &base_domain)).await;
-                        match begun {
-                            Ok(Ok(connection)) => connection.run(),
-                            Ok(Err(error)) => tracing::debug!(%error, "client handshake failed"),
-                            Err(_) => tracing::debug!("client handshake timed out"),
-                        }
-                    });
+        while let Some((stream, _)) = stop.or(accept::next(|| listener.accept())).await {
+            let (serving, base_domain) = (serving.clone(), Arc::clone(&base_domain));
+            inner.spawn("client-handshake", async move {
+                let begun = tokio::time::timeout(HANDSHAKE, begin(stream, &serving, &base_domain)).await;
+                match begun {
+                    Ok(Ok(connection)) => connection.run(),
+                    Ok(Err(error)) => tracing::debug!(%error, "client handshake failed"),
+                    Err(_) => tracing::debug!("client handshake timed out"),
                 }
-                Some(Err(error)) => {
-                    tracing::warn!(%error, "failed to accept a client connection");
-                    tokio::time::sleep(ACCEPT_PAUSE).await;
-                }
-            }
+            });
         }
     });
 }

@@ -24,6 +24,7 @@ use tokio_rustls::server::TlsStream;
 use wheelhouse_apiserver::{ApiServer, ConnectionInfo, serve_connection};
 use wheelhouse_base::{ClusterId, routes};
 use wheelhouse_endpoint::changes;
+use wheelhouse_runtime::accept;
 use wheelhouse_runtime::tls::{self, CertificateSlot, TlsError};
 use wheelhouse_runtime::{Tasks, boxed};
 
@@ -38,9 +39,6 @@ use crate::transport::{self, MtlsTransport};
 
 /// A handshake on a local network takes milliseconds.
 const HANDSHAKE: Duration = Duration::from_secs(5);
-
-/// When accepting fails (file handles, mostly), a pause keeps the loop from spinning.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 const H2: &[u8] = b"h2";
 
@@ -80,18 +78,10 @@ impl PeersPort {
         let (mut stop, inner) = (tasks.stop_signal(), tasks.clone());
         let api_tasks = tasks.on(&tokio::runtime::Handle::current());
         tasks.spawn("peers-port", async move {
-            while let Some(accepted) = stop.or(listener.accept()).await {
-                match accepted {
-                    Ok((stream, _)) => {
-                        let port = Arc::clone(&self);
-                        let api_tasks = api_tasks.clone();
-                        inner.spawn("peer", async move { log_end(port.connection(stream, api_tasks).await) });
-                    }
-                    Err(error) => {
-                        tracing::warn!(%error, "failed to accept a peer connection");
-                        tokio::time::sleep(ACCEPT_PAUSE).await;
-                    }
-                }
+            while let Some((stream, _)) = stop.or(accept::next(|| listener.accept())).await {
+                let port = Arc::clone(&self);
+                let api_tasks = api_tasks.clone();
+                inner.spawn("peer", async move { log_end(port.connection(stream, api_tasks).await) });
             }
         });
     }

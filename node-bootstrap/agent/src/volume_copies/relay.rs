@@ -27,6 +27,7 @@ use tokio::time::{Instant, sleep};
 use wheelhouse_base::Backoff;
 use wheelhouse_client::Client;
 use wheelhouse_kinds::core::persistentvolume::copies::protocol::{Listed, MAX_FILE_BYTES};
+use wheelhouse_runtime::accept;
 
 /// A transfer fails once no request has succeeded for this long. A host is replaced within seconds.
 const PATIENCE: Duration = Duration::from_secs(180);
@@ -80,13 +81,10 @@ impl Relay {
                 return cause;
             }
             tokio::select! {
-                accepted = self.listener.accept() => match accepted {
-                    Ok((stream, _)) => {
-                        let service = service_fn(|request| async { Ok::<_, Infallible>(self.answer(request).await) });
-                        connections.push(http1::Builder::new().serve_connection(TokioIo::new(stream), service));
-                    }
-                    Err(error) => return format!("failed to accept restic's connection: {error}"),
-                },
+                (stream, _) = accept::next(|| self.listener.accept()) => {
+                    let service = service_fn(|request| async { Ok::<_, Infallible>(self.answer(request).await) });
+                    connections.push(http1::Builder::new().serve_connection(TokioIo::new(stream), service));
+                }
                 Some(_) = connections.next() => {}
                 _ = failure.changed() => {}
             }

@@ -14,13 +14,12 @@ use hyper_util::service::TowerToHyperService;
 use tokio::net::UnixListener;
 use tokio::task::JoinSet;
 use wheelhouse_runtime::Tasks;
+use wheelhouse_runtime::accept;
 
 use super::authority::AnyAuthority;
 
 /// Clients are a node's plugins and exporters. Further connections wait until one closes.
 const MAX_CONNECTIONS: usize = 256;
-/// The pause after `accept` fails, which it does when the process is out of file descriptors.
-const ACCEPT_RETRY: Duration = Duration::from_secs(1);
 
 /// Serves at `<directory>/kubelet.sock`. A failure is logged: a node still runs the pods that need no devices.
 pub fn serve<S>(tasks: &Tasks, directory: &Path, service: S)
@@ -37,18 +36,12 @@ where
         loop {
             tokio::select! {
                 Some(_) = connections.join_next() => {}
-                accepted = listener.accept(), if connections.len() < MAX_CONNECTIONS => match accepted {
-                    Ok((stream, _)) => {
-                        let (reader, writer) = stream.into_split();
-                        let stream = TokioIo::new(tokio::io::join(AnyAuthority::new(reader), writer));
-                        let service = TowerToHyperService::new(service.clone());
-                        connections.spawn(http2::Builder::new(TokioExecutor::new()).serve_connection(stream, service));
-                    }
-                    Err(error) => {
-                        tracing::warn!(%error, "failed to accept a connection; retrying");
-                        tokio::time::sleep(ACCEPT_RETRY).await;
-                    }
-                },
+                (stream, _) = accept::next(|| listener.accept()), if connections.len() < MAX_CONNECTIONS => {
+                    let (reader, writer) = stream.into_split();
+                    let stream = TokioIo::new(tokio::io::join(AnyAuthority::new(reader), writer));
+                    let service = TowerToHyperService::new(service.clone());
+                    connections.spawn(http2::Builder::new(TokioExecutor::new()).serve_connection(stream, service));
+                }
             }
         }
     };

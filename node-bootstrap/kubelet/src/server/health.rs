@@ -12,6 +12,7 @@ use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
+use wheelhouse_runtime::accept;
 
 use super::route::Route;
 use super::{BIND_RETRY, State, answer};
@@ -38,11 +39,9 @@ pub(super) async fn serve(state: Arc<State>) {
     loop {
         tokio::select! {
             Some(_) = connections.join_next() => {}
-            accepted = listener.accept(), if connections.len() < MAX_CONNECTIONS => match accepted {
-                Ok((stream, _)) => drop(connections.spawn(respond(Arc::clone(&state), stream))),
-                // Most likely the process is out of file descriptors.
-                Err(_) => tokio::time::sleep(Duration::from_millis(100)).await,
-            },
+            (stream, _) = accept::next(|| listener.accept()), if connections.len() < MAX_CONNECTIONS => {
+                connections.spawn(respond(Arc::clone(&state), stream));
+            }
         }
     }
 }

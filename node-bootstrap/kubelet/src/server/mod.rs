@@ -43,6 +43,7 @@ use tracing::Instrument;
 use wheelhouse_access::authn::x509::Verified;
 use wheelhouse_base::{Clock, Timestamp};
 use wheelhouse_client::Client;
+use wheelhouse_runtime::accept;
 use wheelhouse_runtime::tls::{self, CertificateSlot};
 use wheelhouse_runtime::{Metrics, Tasks};
 
@@ -185,12 +186,7 @@ impl Server {
         let connections = Arc::new(Semaphore::new(MAX_CONNECTIONS));
         loop {
             let Ok(permit) = Arc::clone(&connections).acquire_owned().await else { return };
-            let Some(accepted) = stop.or(listener.accept()).await else { return };
-            let Ok((stream, _)) = accepted else {
-                // Out of file handles, most likely: others close some.
-                tokio::time::sleep(Duration::from_millis(100)).await;
-                continue;
-            };
+            let Some((stream, _)) = stop.or(accept::next(|| listener.accept())).await else { return };
             let (state, acceptor) = (Arc::clone(&state), acceptor.clone());
             let tasks = state.tasks.clone();
             tasks.spawn("kubelet connection", async move {

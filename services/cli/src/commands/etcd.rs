@@ -9,6 +9,7 @@ use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio_rustls::TlsConnector;
 use wheelhouse_client::kubeconfig::Connection;
+use wheelhouse_runtime::accept;
 
 use crate::error::CliError;
 use crate::local_peer;
@@ -39,7 +40,7 @@ pub async fn serve(kubeconfig: &str, listen: SocketAddr, name: &str, snapshots_f
     println!("Try: etcdctl --endpoints {listen} get /registry/core/namespaces/ --prefix --keys-only");
     loop {
         let (mut local, client) = tokio::select! {
-            accepted = listener.accept() => accepted.map_err(|error| CliError::Failed(error.to_string()))?,
+            accepted = accept::next(|| listener.accept()) => accepted,
             _ = tokio::signal::ctrl_c() => return Ok(()),
         };
         let (sealed, with_snapshots) = (sealed.clone(), with_snapshots.clone());

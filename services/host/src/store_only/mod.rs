@@ -17,6 +17,7 @@ use tokio::net::TcpListener;
 use wheelhouse_base::{ClusterId, HostName, ReplicaId, SystemClock};
 use wheelhouse_etcd::{Identity, Member};
 use wheelhouse_replication::{DataKey, FrameReceiver, GroupId, GroupManager, HostDisk, HostParts, NotSent, PeerTransport, ReplicaSpec, Start};
+use wheelhouse_runtime::accept;
 use wheelhouse_runtime::{Tasks, shutdown};
 use wheelhouse_store::Store;
 
@@ -59,7 +60,7 @@ pub async fn run(flags: &StoreOnly) -> anyhow::Result<()> {
     let listener = TcpListener::bind(flags.store_listen).await.with_context(|| format!("failed to listen on {}", flags.store_listen))?;
     tracing::info!(listen = %flags.store_listen, "store started");
     tasks.spawn("lease-expiry", full.expiry.run());
-    let incoming = tonic::transport::server::TcpIncoming::from(listener).with_nodelay(Some(true));
+    let incoming = accept::incoming(listener);
     let stopped = async {
         if let Err(error) = shutdown::requested().await {
             tracing::error!(%error, "failed to install signal handlers");

@@ -12,14 +12,12 @@ use tokio::net::{TcpListener, TcpStream};
 use wheelhouse_base::HostName;
 use wheelhouse_replication::{BoxedIo, Dial, StreamTransport};
 use wheelhouse_runtime::Tasks;
+use wheelhouse_runtime::accept;
 
 use crate::config::StoreMember;
 
 /// A name is there at once or never.
 const GREETING: Duration = Duration::from_secs(2);
-
-/// When accepting fails (file handles, mostly), a pause keeps the loop from spinning.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 struct Plain {
     own: HostName,
@@ -53,11 +51,7 @@ pub async fn start(own: &HostName, members: &[StoreMember], tasks: &Tasks) -> an
     let transport = StreamTransport::new(own.clone(), Arc::clone(&plain) as Arc<dyn Dial>, tasks.clone());
     let (accepting, mut stop, inner) = (Arc::clone(&transport), tasks.stop_signal(), tasks.clone());
     tasks.spawn("member-port", async move {
-        while let Some(accepted) = stop.or(listener.accept()).await {
-            let Ok((stream, _)) = accepted else {
-                tokio::time::sleep(ACCEPT_PAUSE).await;
-                continue;
-            };
+        while let Some((stream, _)) = stop.or(accept::next(|| listener.accept())).await {
             let (accepting, plain) = (Arc::clone(&accepting), Arc::clone(&plain));
             inner.spawn("member", async move {
                 match tokio::time::timeout(GREETING, greeted(stream, &plain)).await {

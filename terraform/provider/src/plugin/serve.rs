@@ -14,6 +14,7 @@ use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 use tonic::service::Routes;
 use tonic::{Request, Response, Status};
+use wheelhouse_runtime::accept;
 use wheelhouse_runtime::{Stop, StopHandle};
 
 use super::listen::Listener;
@@ -52,9 +53,9 @@ pub async fn serve(listener: Listener, tls: Option<Arc<ServerConfig>>, routes: R
     let mut poll = tokio::time::interval(PARENT_POLL);
     loop {
         tokio::select! {
-            accepted = accept(&listener) => {
+            io = accept::next(|| accept_on(&listener)) => {
                 called = true;
-                connections.spawn(connection(accepted?, acceptor.clone(), routes.clone(), graceful.watcher()));
+                connections.spawn(connection(io, acceptor.clone(), routes.clone(), graceful.watcher()));
             }
             Some(_) = connections.join_next() => {}
             _ = poll.tick() => {
@@ -76,7 +77,7 @@ trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 
-async fn accept(listener: &Listener) -> io::Result<Io> {
+async fn accept_on(listener: &Listener) -> io::Result<Io> {
     Ok(match listener {
         Listener::Unix(listener, _) => Box::new(listener.accept().await?.0),
         Listener::Tcp(listener) => {

@@ -13,6 +13,7 @@ use wheelhouse_kinds::registry::{Profile, Registry};
 use wheelhouse_mvcc::Command;
 use wheelhouse_pki::certificates_from_pem;
 use wheelhouse_runtime::Tasks;
+use wheelhouse_runtime::accept;
 use wheelhouse_runtime::egress::{Egress, Filter};
 use wheelhouse_runtime::tls::{api_server_config, client_config};
 use wheelhouse_store::{MemoryStore, Store};
@@ -24,9 +25,6 @@ use crate::error::CliError;
 
 /// As in kube-apiserver, each compaction keeps the history since the one before.
 const COMPACTION_INTERVAL: Duration = Duration::from_secs(300);
-
-/// The pause after a failed `accept`, in which other connections can free file descriptors.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// A bootstrapped server. Connections wait until [`Server::serve`] runs.
 pub struct Server {
@@ -82,13 +80,8 @@ impl Server {
 
     pub async fn serve(self) -> ! {
         loop {
-            match self.listener.accept().await {
-                Ok((socket, peer)) => self.tasks.spawn("connection", connection(Arc::clone(&self.api), self.tls.clone(), socket, peer)),
-                Err(error) => {
-                    eprintln!("failed to accept a connection: {error}");
-                    tokio::time::sleep(ACCEPT_PAUSE).await;
-                }
-            }
+            let (socket, peer) = accept::next(|| self.listener.accept()).await;
+            self.tasks.spawn("connection", connection(Arc::clone(&self.api), self.tls.clone(), socket, peer));
         }
     }
 }

@@ -6,9 +6,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use tonic::transport::Server;
-use tonic::transport::server::TcpIncoming;
 use wheelhouse_etcd::Identity;
 use wheelhouse_runtime::Tasks;
+use wheelhouse_runtime::accept;
 use wheelhouse_store::Store;
 
 use super::listen;
@@ -16,7 +16,7 @@ use crate::error::CliError;
 
 /// Asks for no credentials, like the etcd that envtest starts.
 pub async fn start(address: SocketAddr, store: Arc<dyn Store>, tasks: &Tasks) -> Result<(), CliError> {
-    let incoming = TcpIncoming::from(listen(address).await?).with_nodelay(Some(true));
+    let incoming = accept::incoming(listen(address).await?);
     let etcd = wheelhouse_etcd::full(store, Identity::default());
     let router = Server::builder().add_routes(etcd.routes);
     tasks.spawn("lease-expiry", etcd.expiry.run());

@@ -11,6 +11,7 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
+use wheelhouse_runtime::accept;
 
 const PATH: &str = "/callback";
 /// Of a request's head. The browser sends the cookies of every program on 127.0.0.1.
@@ -41,8 +42,8 @@ impl Callback {
         let mut connections = FuturesUnordered::new();
         loop {
             tokio::select! {
-                accepted = self.listener.accept(), if connections.len() < MAX_CONNECTIONS => {
-                    connections.push(tokio::time::timeout(REQUEST_TIMEOUT, serve(accepted?.0, state, issuer)));
+                (stream, _) = accept::next(|| self.listener.accept()), if connections.len() < MAX_CONNECTIONS => {
+                    connections.push(tokio::time::timeout(REQUEST_TIMEOUT, serve(stream, state, issuer)));
                 }
                 Some(served) = connections.next() => {
                     if let Ok(Ok(Some(response))) = served {

@@ -11,8 +11,8 @@ mod group;
 use tokio::net::TcpListener;
 use tokio::sync::Mutex;
 use tonic::transport::Server;
-use tonic::transport::server::TcpIncoming;
 use tonic::{Code, Request, Response, Status};
+use wheelhouse_runtime::accept;
 use wheelhouse_tenant_client::types::NodeGroupPatch;
 use wheelhouse_tenant_client::{Api, ApiError};
 
@@ -35,7 +35,7 @@ const GPU_LABEL: &str = "nvidia.com/gpu.product";
 /// Serves the node groups of `cluster` until `stop`. Connections are not authenticated, so `listener` must be on loopback.
 pub async fn serve(api: Api, cluster: &str, listener: TcpListener, stop: impl Future<Output = ()>) -> Result<(), tonic::transport::Error> {
     let provider = Provider { api, cluster: cluster.to_owned(), groups: Mutex::default() };
-    Server::builder().add_service(CloudProviderServer::new(provider)).serve_with_incoming_shutdown(TcpIncoming::from(listener), stop).await
+    Server::builder().add_service(CloudProviderServer::new(provider)).serve_with_incoming_shutdown(accept::incoming(listener), stop).await
 }
 
 struct Provider {
