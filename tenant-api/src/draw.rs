@@ -110,7 +110,7 @@ pub fn random_bytes(length: usize) -> Vec<u8> {
 
 /// Lower-case hexadecimal.
 pub fn sha256(text: &str) -> String {
-    digest(&SHA256, text.as_bytes()).as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
+    wheelhouse_pki::sha256_hex(text.as_bytes())
 }
 
 #[cfg(test)]

@@ -88,7 +88,7 @@ pub fn spki_hash(certificate_der: &[u8]) -> Result<String, CertificateError> {
 
 /// 64 lower-case digits.
 pub fn sha256_hex(bytes: &[u8]) -> String {
-    digest(&SHA256, bytes).as_ref().iter().fold(String::new(), |text, byte| text + &format!("{byte:02x}"))
+    hex::encode(digest(&SHA256, bytes))
 }
 
 /// The e-mail addresses among a certificate's alternative names.

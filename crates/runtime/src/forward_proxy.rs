@@ -30,7 +30,6 @@ pub struct ForwardProxy {
 /// It does not quote the URL, which may contain a password.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
 #[error("a proxy's URL must have the form http://[USER:PASSWORD@]HOST[:PORT]")]
-#[non_exhaustive]
 pub struct InvalidProxy;
 
 impl ForwardProxy {

@@ -198,7 +198,7 @@ pub fn sha256(mut content: impl Read) -> io::Result<String> {
     let mut buffer = vec![0; 256 << 10];
     loop {
         match content.read(&mut buffer)? {
-            0 => return Ok(digest.finish().as_ref().iter().map(|byte| format!("{byte:02x}")).collect()),
+            0 => return Ok(hex::encode(digest.finish())),
             length => digest.update(&buffer[..length]),
         }
     }

@@ -1,7 +1,7 @@
 //! Images of one layer, made in memory: for what a node must have without a registry.
 
-use aws_lc_rs::digest::{SHA256, digest};
 use serde_json::{Value, json};
+use wheelhouse_pki::sha256_hex;
 
 /// A file of an image.
 #[derive(Clone, Debug)]
@@ -22,7 +22,7 @@ pub enum Content {
 /// A Docker archive that `ctr images import` takes. `config` is the image's `config`: `Entrypoint`, `Cmd`, `Env`, `User`.
 pub fn archive(name: &str, files: &[File], config: &Value) -> Vec<u8> {
     let layer = tar(files);
-    let layer_digest = hex(&layer);
+    let layer_digest = sha256_hex(&layer);
     let architecture = match std::env::consts::ARCH {
         "x86_64" => "amd64",
         "aarch64" => "arm64",
@@ -30,14 +30,10 @@ pub fn archive(name: &str, files: &[File], config: &Value) -> Vec<u8> {
     };
     let rootfs = json!({"type": "layers", "diff_ids": [format!("sha256:{layer_digest}")]});
     let config = json!({"architecture": architecture, "os": "linux", "config": config, "rootfs": rootfs}).to_string();
-    let (config_name, layer_name) = (format!("{}.json", hex(config.as_bytes())), format!("{layer_digest}.tar"));
+    let (config_name, layer_name) = (format!("{}.json", sha256_hex(config.as_bytes())), format!("{layer_digest}.tar"));
     let manifest = json!([{"Config": config_name, "RepoTags": [name], "Layers": [layer_name]}]).to_string();
     let plain = |path: String, bytes: Vec<u8>| File { path, mode: 0o644, content: Content::Bytes(bytes) };
     tar(&[plain(config_name, config.into_bytes()), plain(layer_name, layer), plain("manifest.json".into(), manifest.into_bytes())])
-}
-
-fn hex(bytes: &[u8]) -> String {
-    digest(&SHA256, bytes).as_ref().iter().fold(String::new(), |text, byte| text + &format!("{byte:02x}"))
 }
 
 /// A tar archive (POSIX ustar). Times are zero, so that the same files give the same image.

@@ -10,12 +10,7 @@ use crate::Family;
 
 /// A network in CIDR notation; host bits are cleared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Cidr {
-    family_is_v6: bool,
-    /// Low bits of the number for IPv4.
-    first: u128,
-    length: u8,
-}
+pub struct Cidr(IpNet);
 
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 #[error("{0:?} is not a network in CIDR notation")]
@@ -23,62 +18,52 @@ pub struct CidrError(String);
 
 impl Cidr {
     pub fn family(&self) -> Family {
-        if self.family_is_v6 { Family::V6 } else { Family::V4 }
+        Family::of(&self.first())
     }
 
     /// Prefix length.
     pub fn length(&self) -> u8 {
-        self.length
-    }
-
-    fn width(&self) -> u8 {
-        if self.family_is_v6 { 128 } else { 32 }
+        self.0.prefix_len()
     }
 
     /// How many addresses there are; `u128::MAX` for all of IPv6.
     pub fn size(&self) -> u128 {
-        1u128.checked_shl(u32::from(self.width() - self.length)).unwrap_or(u128::MAX)
+        1u128.checked_shl(u32::from(self.0.max_prefix_len() - self.length())).unwrap_or(u128::MAX)
     }
 
     /// The address at `offset`, where that lies within.
     pub fn nth(&self, offset: u128) -> Option<IpAddr> {
-        (offset < self.size()).then(|| self.address(self.first + offset))
+        (offset < self.size()).then(|| match self.first() {
+            // An offset within an IPv4 network fits.
+            IpAddr::V4(first) => Ipv4Addr::from(first.to_bits() + offset as u32).into(),
+            IpAddr::V6(first) => Ipv6Addr::from(first.to_bits() + offset).into(),
+        })
     }
 
     /// Where `address` lies from the first one.
     pub fn offset(&self, address: &IpAddr) -> Option<u128> {
-        let (number, is_v6) = number(address);
-        let offset = number.checked_sub(self.first)?;
-        (is_v6 == self.family_is_v6 && offset < self.size()).then_some(offset)
+        self.contains(address).then(|| number(*address) - number(self.first()))
     }
 
     pub fn contains(&self, address: &IpAddr) -> bool {
-        self.offset(address).is_some()
+        self.0.contains(address)
     }
 
     /// The first address: the network's own.
     pub fn first(&self) -> IpAddr {
-        self.address(self.first)
+        self.0.addr()
     }
 
     /// The address that the node has within its pod network.
     pub fn gateway(&self) -> Option<IpAddr> {
         self.nth(1)
     }
-
-    fn address(&self, number: u128) -> IpAddr {
-        match self.family_is_v6 {
-            true => IpAddr::V6(Ipv6Addr::from(number)),
-            // The number of an IPv4 network's address fits.
-            false => IpAddr::V4(Ipv4Addr::from(number as u32)),
-        }
-    }
 }
 
-fn number(address: &IpAddr) -> (u128, bool) {
+fn number(address: IpAddr) -> u128 {
     match address {
-        IpAddr::V4(ip) => (u128::from(u32::from(*ip)), false),
-        IpAddr::V6(ip) => (u128::from(*ip), true),
+        IpAddr::V4(ip) => ip.to_bits().into(),
+        IpAddr::V6(ip) => ip.to_bits(),
     }
 }
 
@@ -92,8 +77,7 @@ impl FromStr for Cidr {
 
 impl From<IpNet> for Cidr {
     fn from(network: IpNet) -> Self {
-        let (first, family_is_v6) = number(&network.network());
-        Self { family_is_v6, first, length: network.prefix_len() }
+        Self(network.trunc())
     }
 }
 
@@ -106,19 +90,19 @@ impl From<IpAddr> for Cidr {
 
 impl From<Cidr> for IpNet {
     fn from(network: Cidr) -> Self {
-        Self::new_assert(network.first(), network.length)
+        network.0
     }
 }
 
 impl fmt::Display for Cidr {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.first(), self.length)
+        self.0.fmt(f)
     }
 }
 
 /// `address` with the mask that leaves it alone: how a pod's interface has it.
 pub fn alone(address: &IpAddr) -> String {
-    format!("{address}/{}", if address.is_ipv4() { 32 } else { 128 })
+    IpNet::from(*address).to_string()
 }
 
 #[cfg(test)]

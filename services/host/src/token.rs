@@ -23,17 +23,13 @@ pub enum TokenError {
 pub fn issue(operator_key: &SealingKey, expires: Timestamp) -> String {
     let id = format!("{:x}", expires.as_secs());
     let mac = mac(operator_key, &id);
-    let secret: String = mac.as_ref()[..MAC_BYTES].iter().map(|b| format!("{b:02x}")).collect();
-    format!("{id}.{secret}")
+    format!("{id}.{}", hex::encode(&mac.as_ref()[..MAC_BYTES]))
 }
 
 pub fn check(token: &str, operator_key: &SealingKey, now: Timestamp) -> Result<(), TokenError> {
     let (id, secret) = token.split_once('.').ok_or(TokenError::Malformed)?;
     let expires = i64::from_str_radix(id, 16).map_err(|_| TokenError::Malformed)?;
-    let given: Vec<u8> = (0..secret.len()).step_by(2).map_while(|i| u8::from_str_radix(secret.get(i..i + 2)?, 16).ok()).collect();
-    if secret.len() != 2 * MAC_BYTES || given.len() != MAC_BYTES {
-        return Err(TokenError::Malformed);
-    }
+    let given = hex::decode(secret).ok().filter(|given| given.len() == MAC_BYTES).ok_or(TokenError::Malformed)?;
     let signed = |key: &SealingKey| aws_lc_rs::constant_time::verify_slices_are_equal(&mac(key, id).as_ref()[..MAC_BYTES], &given).is_ok();
     if !signed(operator_key) && !operator_key.fallback().is_some_and(|other| signed(&other)) {
         return Err(TokenError::Foreign);

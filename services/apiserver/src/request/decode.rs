@@ -279,7 +279,7 @@ fn summary(bytes: &[u8]) -> String {
         return "<empty>".into();
     }
     let head = &bytes[..bytes.len().min(SHOWN)];
-    let shown = if bytes[0] == b'{' { String::from_utf8_lossy(head).into_owned() } else { head.iter().map(|b| format!("{b:02x}")).collect() };
+    let shown = if bytes[0] == b'{' { String::from_utf8_lossy(head).into_owned() } else { hex::encode(head) };
     if bytes.len() > SHOWN { format!("{shown} ...") } else { shown }
 }
 

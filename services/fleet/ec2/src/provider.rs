@@ -79,7 +79,7 @@ impl Ec2 {
 /// A name for one request that everybody who asks for the same gives it.
 pub fn client_token(parts: &[&str]) -> String {
     let hash = digest(&SHA256, parts.join("/").as_bytes());
-    let digits: String = hash.as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
+    let digits = hex::encode(hash);
     format!("wh-{}", &digits[..TOKEN_DIGITS])
 }
 

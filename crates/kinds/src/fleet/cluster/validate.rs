@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
+use wheelhouse_base::cidr::Ipv4Net;
 use wheelhouse_base::phrases::OVERLAP;
 use wheelhouse_meta::field::{FieldError, Path};
 
@@ -148,20 +149,16 @@ fn network(network: &Network, path: &Path<'_>, verdict: &mut Verdict) {
 }
 
 #[derive(Clone, Copy)]
-pub(super) struct Cidr {
-    first: u32,
-    last: u32,
-}
+pub(super) struct Cidr(Ipv4Net);
 
 impl Cidr {
     pub(super) fn overlaps(self, other: Cidr) -> bool {
-        self.first <= other.last && other.first <= self.last
+        self.0.contains(&other.0) || other.0.contains(&self.0)
     }
 
     /// Not the network address, not the `kubernetes` service's (the first), not the broadcast address.
     fn is_free(self, address: Ipv4Addr) -> bool {
-        let at = u32::from(address);
-        at > self.first + 1 && at < self.last
+        address.to_bits() > self.0.network().to_bits() + 1 && address < self.0.broadcast()
     }
 }
 
@@ -172,15 +169,9 @@ pub(super) fn cidr(text: &str, path: &Path<'_>, prefixes: std::ops::RangeInclusi
 fn parse(text: &str, prefixes: std::ops::RangeInclusive<u8>) -> Result<Cidr, String> {
     let parsed = wheelhouse_base::cidr::split::<Ipv4Addr>(text);
     let (address, prefix) = parsed.ok_or("must be an IPv4 range such as 10.32.0.0/16")?;
-    if !prefixes.contains(&prefix) {
-        return Err(format!("must have a prefix between /{} and /{}", prefixes.start(), prefixes.end()));
-    }
-    let size_mask = u32::MAX >> prefix;
-    let first = u32::from(address);
-    if first & size_mask != 0 {
-        return Err("must not have host bits set".to_owned());
-    }
-    Ok(Cidr { first, last: first | size_mask })
+    let range = Ipv4Net::new(address, prefix).ok().filter(|_| prefixes.contains(&prefix));
+    let range = range.ok_or_else(|| format!("must have a prefix between /{} and /{}", prefixes.start(), prefixes.end()))?;
+    if range.network() == address { Ok(Cidr(range)) } else { Err("must not have host bits set".to_owned()) }
 }
 
 /// Checks a new range for pods. The error does not name the field.
@@ -195,12 +186,12 @@ pub fn service_cidr(text: &str) -> Result<&str, String> {
 
 /// The tenth address, as in kubeadm. An invalid range gets any address, so that only the range is reported.
 pub(super) fn default_dns(services: &str) -> String {
-    parse(services, SERVICE_PREFIX).map_or_else(|_| DEFAULT_DNS.to_owned(), |range| Ipv4Addr::from(range.first + 10).to_string())
+    parse(services, SERVICE_PREFIX).map_or_else(|_| DEFAULT_DNS.to_owned(), |range| Ipv4Addr::from(range.0.network().to_bits() + 10).to_string())
 }
 
 /// Why no pod or Service can have an address of `range`. No range is larger than a /8, so its first address decides.
 fn unusable(range: Cidr) -> Option<&'static str> {
-    match Ipv4Addr::from(range.first) {
+    match range.0.network() {
         first if first.is_loopback() => Some("must not be in the loopback range 127.0.0.0/8"),
         first if first.is_multicast() => Some("must not be in the multicast range 224.0.0.0/4"),
         _ => None,

@@ -97,7 +97,7 @@ fn digest(mut reader: impl Read) -> io::Result<String> {
     let (mut context, mut buffer) = (Context::new(&SHA256), vec![0; BUFFER]);
     loop {
         match reader.read(&mut buffer)? {
-            0 => return Ok(context.finish().as_ref().iter().fold("sha256:".to_owned(), |text, byte| text + &format!("{byte:02x}"))),
+            0 => return Ok(format!("sha256:{}", hex::encode(context.finish()))),
             length => context.update(&buffer[..length]),
         }
     }
