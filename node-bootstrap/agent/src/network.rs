@@ -266,9 +266,11 @@ impl Parts<'_> {
         }
         let (layout, file, tasks) = (self.layout.clone(), self.file.clone(), self.tasks.clone());
         let of_doubts = settings.clone();
-        let doubted = move |doubt: Option<String>| _ = of_doubts.send_if_modified(|settings| std::mem::replace(&mut settings.doubt, doubt.clone()) != doubt);
+        let doubted =
+            move |doubt: Option<String>| _ = of_doubts.send_if_modified(|settings| std::mem::replace(&mut settings.doubt, doubt.clone()) != doubt);
         let changed = move |network: &ClusterNetwork| {
-            settings.send_modify(|settings| (settings.encryption, settings.service_cidrs) = (network.encryption(), pod_ranges::parse(&network.services)));
+            settings
+                .send_modify(|settings| (settings.encryption, settings.service_cidrs) = (network.encryption(), pod_ranges::parse(&network.services)));
             let ranges = pod_ranges::parse(&network.pods);
             let has_grown = sender.send_if_modified(|known| std::mem::replace(known, ranges.clone()) != ranges);
             if file.stock && has_grown {
@@ -280,7 +282,13 @@ impl Parts<'_> {
         ranges
     }
 
-    fn attach_pods(&self, support: KernelSupport, ranges: watch::Receiver<Vec<Cidr>>, settings: watch::Receiver<Settings>, report: watch::Sender<Report>) -> Result<(), PartError> {
+    fn attach_pods(
+        &self,
+        support: KernelSupport,
+        ranges: watch::Receiver<Vec<Cidr>>,
+        settings: watch::Receiver<Settings>,
+        report: watch::Sender<Report>,
+    ) -> Result<(), PartError> {
         let Self { layout, file, network, .. } = self;
         let config = wheelhouse_cni::daemon::Config {
             node_name: file.node_name.clone(),
@@ -333,7 +341,7 @@ pub enum RemoveError {
     #[error("the Service rules")]
     Services(#[source] wheelhouse_net::nft::NftError),
     #[error("the DNS interface")]
-    Dns(#[source] wheelhouse_dns::InterfaceError),
+    Dns(#[source] wheelhouse_net::program::ProgramError),
     #[error("the DNS rules")]
     DnsRules(#[source] wheelhouse_net::nft::NftError),
 }

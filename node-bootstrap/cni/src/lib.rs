@@ -22,7 +22,7 @@ pub mod probe;
 mod programs;
 mod sample;
 
-pub use programs::{ProgramError, Programs};
+pub use programs::Programs;
 pub use sample::sample_rules;
 
 /// The plugin's name: its `type` in a network configuration, and of the program that the runtime looks for.

@@ -1,27 +1,14 @@
 //! Runs `ip`, `tc` and `nft`, here or in a pod's network namespace.
 
 use std::fs::File;
-use std::io::{self, Write};
+use std::io;
 use std::os::fd::AsFd;
-use std::process::{Command, Stdio};
 
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 use serde_json::Value;
+use wheelhouse_net::program::{ProgramError, run_blocking};
 
 use crate::plugin::protocol::{CniError, code};
-
-/// How much of a program's complaint is kept.
-const QUOTED_TEXT: usize = 400;
-
-#[derive(Debug, thiserror::Error)]
-pub enum ProgramError {
-    #[error("cannot run {0}")]
-    Spawn(&'static str, #[source] io::Error),
-    #[error("cannot enter the network namespace {0}")]
-    Namespace(String, #[source] io::Error),
-    #[error("{program} failed: {message}")]
-    Failed { program: &'static str, message: String },
-}
 
 pub fn to_cni(error: ProgramError) -> CniError {
     let details = match std::error::Error::source(&error) {
@@ -106,7 +93,7 @@ impl Programs {
     }
 
     pub(crate) fn run(&self, program: &'static str, arguments: &[&str], input: &str) -> Result<String, ProgramError> {
-        self.inside_thread(|| run(program, arguments, input))
+        self.inside_thread(|| run_blocking(program, arguments, input))
     }
 
     /// A namespace belongs to a thread, and programs start in that of the thread that starts them; this one must not stay there.
@@ -122,24 +109,4 @@ impl Programs {
             inside.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
         })
     }
-}
-
-fn run(program: &'static str, arguments: &[&str], input: &str) -> Result<String, ProgramError> {
-    let mut command = Command::new(program);
-    command.args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    // The runtime's own PATH may be short.
-    if std::env::var_os("PATH").is_none() {
-        command.env("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin");
-    }
-    let mut child = command.spawn().map_err(|error| ProgramError::Spawn(program, error))?;
-    let mut stdin = child.stdin.take().expect("stdin is piped");
-    // A program that gave up early says why on its own.
-    let _ = stdin.write_all(input.as_bytes());
-    drop(stdin);
-    let output = child.wait_with_output().map_err(|error| ProgramError::Spawn(program, error))?;
-    if output.status.success() {
-        return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
-    }
-    let message = String::from_utf8_lossy(&output.stderr).chars().take(QUOTED_TEXT).collect();
-    Err(ProgramError::Failed { program, message })
 }

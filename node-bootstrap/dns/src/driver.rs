@@ -12,12 +12,13 @@ use tokio::sync::{mpsc, oneshot, watch};
 use wheelhouse_client::informer::{Change, Resource, follow};
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_net::Cidr;
+use wheelhouse_net::program::ProgramError;
 use wheelhouse_runtime::{Metrics, Stop, Tasks};
 
 use crate::answer::{Origin, OriginError};
 use crate::config_map::Follower;
 use crate::forward::Upstreams;
-use crate::interface::{self, InterfaceError};
+use crate::interface;
 use crate::ports::Ports;
 use crate::server::Server;
 use crate::zone::{Endpoint, ServiceName, ServiceRecord};
@@ -53,7 +54,7 @@ pub enum DnsError {
     #[error(transparent)]
     Origin(#[from] OriginError),
     #[error("failed to create the DNS interface")]
-    Interface(#[from] InterfaceError),
+    Interface(#[from] ProgramError),
     #[error("cannot listen on {0}")]
     Listen(SocketAddr, #[source] std::io::Error),
 }

@@ -15,6 +15,7 @@ mod netlink;
 pub mod nft;
 mod patch;
 pub mod probe;
+pub mod program;
 mod recheck;
 mod ruleset;
 pub mod testing;

@@ -1,19 +1,13 @@
 //! Runs `nft`: a transaction in, all or nothing.
 
-use std::process::Stdio;
 use std::time::Duration;
 
-use tokio::io::AsyncWriteExt;
-use tokio::process::Command;
-
 pub use crate::netlink::generation;
+use crate::program::{self, ProgramError};
 use crate::{Family, Patch, Ruleset, netlink};
 
 /// A full ruleset of 10,000 services loads within a second; a program that takes this long hangs.
 const TIMEOUT: Duration = Duration::from_secs(60);
-
-/// How much of nft's complaint is kept: its first message with the line that it points at.
-const QUOTED_TEXT: usize = 600;
 
 #[derive(Debug, thiserror::Error)]
 pub enum NftError {
@@ -30,25 +24,15 @@ pub async fn apply(text: &str) -> Result<(), NftError> {
     if text.is_empty() {
         return Ok(());
     }
-    let mut command = Command::new("nft");
-    command.args(["-f", "-"]).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped()).kill_on_drop(true);
-    let mut child = command.spawn().map_err(NftError::Spawn)?;
-    let mut stdin = child.stdin.take().expect("stdin is piped");
-    let running = async {
-        // A write fails when nft gave up early; its own message says why.
-        let _ = stdin.write_all(text.as_bytes()).await;
-        drop(stdin);
-        child.wait_with_output().await
-    };
-    let output = tokio::time::timeout(TIMEOUT, running).await.map_err(|_| NftError::Timeout)?.map_err(NftError::Spawn)?;
-    if output.status.success() {
-        return Ok(());
-    }
-    Err(refusal(&output.stderr))
+    nft(&["-f", "-"], text).await.map(drop)
 }
 
-fn refusal(complaint: &[u8]) -> NftError {
-    NftError::Refused(String::from_utf8_lossy(complaint).chars().take(QUOTED_TEXT).collect())
+async fn nft(arguments: &[&str], input: &str) -> Result<String, NftError> {
+    program::run("nft", arguments, input, TIMEOUT).await.map_err(|error| match error {
+        ProgramError::Spawn(_, source) | ProgramError::Namespace(_, source) => NftError::Spawn(source),
+        ProgramError::Failed { message, .. } => NftError::Refused(message),
+        ProgramError::Timeout(..) => NftError::Timeout,
+    })
 }
 
 /// Keeps one table of the kernel equal to a ruleset.
@@ -116,12 +100,6 @@ pub async fn still_exists(table: &str) -> Result<bool, NftError> {
 
 /// Whether the kernel has this table (`ip NAME`).
 pub async fn exists(table: &str) -> Result<bool, NftError> {
-    let mut command = Command::new("nft");
-    command.args(["list", "tables"]).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
-    let output = tokio::time::timeout(TIMEOUT, command.output()).await.map_err(|_| NftError::Timeout)?.map_err(NftError::Spawn)?;
-    if !output.status.success() {
-        return Err(refusal(&output.stderr));
-    }
     let wanted = format!("table {table}");
-    Ok(String::from_utf8_lossy(&output.stdout).lines().any(|line| line.trim() == wanted))
+    Ok(nft(&["list", "tables"], "").await?.lines().any(|line| line.trim() == wanted))
 }

@@ -9,8 +9,9 @@ use std::time::Duration;
 
 use tokio::sync::mpsc;
 use wheelhouse_net::Family;
+use wheelhouse_net::program::ProgramError;
 
-use crate::conntrack::{self, ConntrackError};
+use crate::conntrack;
 
 /// Lets handshakes with an endpoint that is still alive complete, and gathers the endpoints of a rollout into one scan of the table.
 const DELAY: Duration = Duration::from_secs(1);
@@ -31,7 +32,7 @@ pub async fn run(mut removed: mpsc::Receiver<BTreeSet<IpAddr>>) {
     }
 }
 
-async fn delete(endpoints: &BTreeSet<IpAddr>) -> Result<(), ConntrackError> {
+async fn delete(endpoints: &BTreeSet<IpAddr>) -> Result<(), ProgramError> {
     for (family, name) in [(Family::V4, "ipv4"), (Family::V6, "ipv6")] {
         if !endpoints.iter().any(|endpoint| Family::of(endpoint) == family) {
             continue;

@@ -5,14 +5,13 @@
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
-use tokio::process::Command;
 use tokio::sync::{Semaphore, oneshot};
 use wheelhouse_base::tunnel::{API_PATH, CLIENT_HEADER};
+use wheelhouse_net::program::{ProgramError, ip};
 use wheelhouse_runtime::Tasks;
 use wheelhouse_runtime::accept;
 
@@ -21,7 +20,7 @@ use crate::{API_ADDRESS, TunnelConfig, dial};
 /// The interface that has the address, where the kernel has such interfaces; elsewhere the loopback has it.
 /// Calico skips names that begin with `dummy` when it detects the node's address.
 const INTERFACE: &str = "dummy-wh-api";
-/// The name in older builds.
+/// The name that an agent before 0.5.0 may have left in the kernel.
 const OLD_INTERFACE: &str = "wheelhouse-api";
 
 /// Between attempts to listen; another program may have the port.
@@ -81,12 +80,12 @@ async fn carry(config: &TunnelConfig, mut client: TcpStream, from: SocketAddr) -
 }
 
 async fn listen(address: SocketAddr) -> io::Result<TcpListener> {
-    if address.ip() == IpAddr::V4(API_ADDRESS) && ip(&["link", "delete", OLD_INTERFACE]).await.is_ok() {
-        add_address(address.ip()).await?;
+    if address.ip() == IpAddr::V4(API_ADDRESS) && ip(&format!("link delete {OLD_INTERFACE}")).await.is_ok() {
+        add_address(address.ip()).await.map_err(io::Error::other)?;
     }
     match bind(address) {
         // Nobody has the address yet.
-        Err(error) if error.kind() == io::ErrorKind::AddrNotAvailable => add_address(address.ip()).await?,
+        Err(error) if error.kind() == io::ErrorKind::AddrNotAvailable => add_address(address.ip()).await.map_err(io::Error::other)?,
         bound => return bound,
     }
     bind(address)
@@ -101,31 +100,26 @@ fn bind(address: SocketAddr) -> io::Result<TcpListener> {
     socket.listen(BACKLOG)
 }
 
-async fn add_address(address: IpAddr) -> io::Result<()> {
+async fn add_address(address: IpAddr) -> Result<(), ProgramError> {
     let prefix = format!("{address}/32");
     // It may be there from before.
-    let made = match ip(&["link", "add", INTERFACE, "type", "dummy"]).await {
-        Err(error) => ip(&["link", "show", INTERFACE]).await.map_err(|_| error),
+    let made = match ip(&format!("link add {INTERFACE} type dummy")).await {
+        Err(error) => ip(&format!("link show {INTERFACE}")).await.map_err(|_| error),
         made => made,
     };
     match made {
-        Ok(()) => {
-            ip(&["link", "set", INTERFACE, "up"]).await?;
-            ip(&["address", "replace", &prefix, "dev", INTERFACE]).await
+        Ok(_) => {
+            ip(&format!("link set {INTERFACE} up")).await?;
+            ip(&format!("address replace {prefix} dev {INTERFACE}")).await.map(drop)
         }
-        Err(_) => ip(&["address", "replace", &prefix, "dev", "lo"]).await,
+        Err(_) => ip(&format!("address replace {prefix} dev lo")).await.map(drop),
     }
 }
 
 /// Takes the address off this machine; for a node that leaves.
 pub async fn remove_address() {
     // What is not there need not go.
-    let _ = ip(&["link", "delete", OLD_INTERFACE]).await;
-    let _ = ip(&["link", "delete", INTERFACE]).await;
-    let _ = ip(&["address", "delete", &format!("{API_ADDRESS}/32"), "dev", "lo"]).await;
-}
-
-async fn ip(arguments: &[&str]) -> io::Result<()> {
-    let ran = Command::new("ip").args(arguments).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).output().await?;
-    if ran.status.success() { Ok(()) } else { Err(io::Error::other(String::from_utf8_lossy(&ran.stderr).trim().to_owned())) }
+    let _ = ip(&format!("link delete {OLD_INTERFACE}")).await;
+    let _ = ip(&format!("link delete {INTERFACE}")).await;
+    let _ = ip(&format!("address delete {API_ADDRESS}/32 dev lo")).await;
 }

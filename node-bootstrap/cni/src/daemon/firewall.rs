@@ -11,10 +11,11 @@ use std::time::Duration;
 
 use serde_json::Value;
 use tokio::sync::watch;
+use wheelhouse_net::program::ProgramError;
 use wheelhouse_net::{Cidr, Family, nft};
 use wheelhouse_runtime::Stop;
 
-use crate::programs::{ProgramError, Programs};
+use crate::programs::Programs;
 
 /// Marks our rules.
 const COMMENT: &str = "wheelhouse-pods";

@@ -5,6 +5,7 @@ use std::io::ErrorKind;
 use std::net::IpAddr;
 
 use serde_json::{Value, json};
+use wheelhouse_net::program::ProgramError;
 use wheelhouse_net::{Chain, Cidr, Family, Ruleset, Set};
 use wheelhouse_runtime::files;
 use wheelhouse_tenant_types::mesh::PodEncryption;
@@ -15,7 +16,7 @@ use crate::daemon::mesh::{self, Facts, Outcome, Settings, Tunnel};
 use crate::daemon::own_routes::{LOW_PRIORITY, Routes};
 use crate::daemon::{Config, NetworkError, conflist, firewall, mtu};
 use crate::plugin::{HOST_PORTS, HOST_PREFIX, ensure_bridge, forward_ipv6, is_host_interface, port_lines};
-use crate::programs::{ProgramError, Programs};
+use crate::programs::Programs;
 
 /// The table that hides pods' addresses from the outside.
 const TABLE: &str = "wheelhouse-masquerade";

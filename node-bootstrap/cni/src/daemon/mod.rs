@@ -33,6 +33,7 @@ use tokio::sync::{mpsc, watch};
 use wheelhouse_client::informer::{Change, Resource, forward};
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_net::nft::{LoadedTable, NftError};
+use wheelhouse_net::program::ProgramError;
 use wheelhouse_net::{Cidr, Family, KernelSupport, Recheck};
 use wheelhouse_runtime::{Stop, Tasks};
 pub use wheelhouse_tenant_types::mesh::PodEncryption;
@@ -49,7 +50,6 @@ pub use report::{PeerCheck, Report};
 use crate::gate::{self, Request};
 use crate::plugin::{address_owners, reopen_host_ports};
 use crate::policy::{self, PodFacts, World};
-use crate::programs::ProgramError;
 
 /// Changes that wait; more hold the watches up.
 const CHANGES: usize = 256;
@@ -295,7 +295,8 @@ impl Network {
                     let failure = format!("{error}{}", source.trim_end());
                     tracing::error!(error = failure, "failed to sync the routes to other nodes; retrying");
                     // Plain routes from before the setting may still be there.
-                    let refusal = self.joiner.may_send_plain_text().then(|| format!("pod traffic must be encrypted, and that is not set up: {failure}"));
+                    let refusal =
+                        self.joiner.may_send_plain_text().then(|| format!("pod traffic must be encrypted, and that is not set up: {failure}"));
                     self.report.send_modify(|report| (report.failure, report.refusal) = (Some(failure), refusal.or(report.refusal.take())));
                 }
             }

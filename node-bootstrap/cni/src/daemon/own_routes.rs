@@ -6,11 +6,12 @@ use std::net::IpAddr;
 use serde_json::Value;
 use wheelhouse_base::cidr::parse_or_address;
 use wheelhouse_net::Cidr;
+use wheelhouse_net::program::ProgramError;
 
 use crate::BRIDGE;
 use crate::daemon::fabric::{PROTOCOL, TUNNEL};
 use crate::daemon::mesh;
-use crate::programs::{ProgramError, Programs};
+use crate::programs::Programs;
 
 /// Of a route that must not replace one of the machine's to the same destination.
 pub const LOW_PRIORITY: &str = "metric 4087";

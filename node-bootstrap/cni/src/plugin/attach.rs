@@ -4,11 +4,12 @@ use std::fmt::Write;
 use std::net::IpAddr;
 
 use wheelhouse_base::fnv;
+use wheelhouse_net::program::ProgramError;
 use wheelhouse_net::{Cidr, alone};
 
 use crate::BRIDGE;
 use crate::plugin::protocol::{Attachment, Bandwidth, CniError, code};
-use crate::programs::{ProgramError, Programs, to_cni};
+use crate::programs::{Programs, to_cni};
 
 /// Smallest burst that a shaper is given, in bytes: one packet of the largest size that offloading makes.
 const MIN_BURST: u64 = 65_536;

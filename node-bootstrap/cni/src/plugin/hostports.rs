@@ -9,13 +9,14 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
 use wheelhouse_net::probe::probe;
+use wheelhouse_net::program::ProgramError;
 use wheelhouse_net::{Chain, Family, Feature, Features, KernelSupport, Ruleset, Set};
 
 use crate::BRIDGE;
 use crate::plugin::ipam::Ipam;
 use crate::plugin::ipam_error;
 use crate::plugin::protocol::{Attachment, CniError, PortMapping, code};
-use crate::programs::{ProgramError, Programs, to_cni};
+use crate::programs::{Programs, to_cni};
 
 /// Table of both families.
 pub const TABLE: &str = "wheelhouse-hostports";

@@ -3,14 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddrV4, SocketAddrV6, UdpSocket};
-use std::process::Stdio;
 use std::time::Duration;
 
 use serde::Deserialize;
 use socket2::{Domain, Protocol, Socket, Type};
-use tokio::io::AsyncWriteExt;
-use tokio::process::Command;
-use wheelhouse_net::{Cidr, alone};
+use wheelhouse_net::{Cidr, alone, program};
 
 /// Routers and nodes never forward to this address, so pods cannot take part in the election.
 pub(super) const HEARTBEATS: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::BROADCAST, 8473);
@@ -54,7 +51,8 @@ pub(super) async fn place(addresses: &BTreeSet<IpAddr>) -> io::Result<Placement>
     if addresses.is_empty() {
         return Ok(placement);
     }
-    let interfaces: Vec<Interface> = serde_json::from_slice(&run("ip", &["-json", "address"], "").await?)?;
+    let interfaces: Vec<Interface> =
+        serde_json::from_str(&program::run("ip", &["-json", "address"], "", PROGRAM_TIMEOUT).await.map_err(io::Error::other)?)?;
     let assigned = interfaces.iter().flat_map(|interface| interface.addr_info.iter().map(move |assigned| (&interface.link, assigned)));
     let own: Vec<(&Link, IpAddr, Cidr)> = assigned
         .filter(|(_, assigned)| assigned.valid_life_time > LIFETIME_SECONDS)
@@ -70,7 +68,7 @@ pub(super) async fn place(addresses: &BTreeSet<IpAddr>) -> io::Result<Placement>
 
 /// Runs commands from [`Link::add`] and [`Link::remove`], and continues after one that fails.
 pub(super) async fn apply(commands: &str) -> io::Result<()> {
-    run("ip", &["-force", "-batch", "-"], commands).await.map(drop)
+    program::run("ip", &["-force", "-batch", "-"], commands, PROGRAM_TIMEOUT).await.map(drop).map_err(io::Error::other)
 }
 
 impl Link {
@@ -104,24 +102,6 @@ impl Link {
         socket.set_multicast_hops_v6(255)?;
         socket.set_multicast_loop_v6(false)?;
         socket.send_to(&message, &SocketAddrV6::new(ALL_NODES, 0, 0, self.index).into()).map(drop)
-    }
-}
-
-async fn run(program: &str, arguments: &[&str], input: &str) -> io::Result<Vec<u8>> {
-    let mut command = Command::new(program);
-    command.args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
-    let mut child = command.spawn().map_err(|error| io::Error::other(format!("cannot run {program}: {error}")))?;
-    let finished = async {
-        if let Some(mut stdin) = child.stdin.take() {
-            stdin.write_all(input.as_bytes()).await?;
-        }
-        child.wait_with_output().await
-    };
-    let output = tokio::time::timeout(PROGRAM_TIMEOUT, finished).await??;
-    if output.status.success() {
-        Ok(output.stdout)
-    } else {
-        Err(io::Error::other(format!("{program} failed: {}", String::from_utf8_lossy(&output.stderr).trim())))
     }
 }
 

@@ -2,7 +2,8 @@
 
 use std::net::IpAddr;
 
-use wheelhouse_cni::{ProgramError, Programs};
+use wheelhouse_cni::Programs;
+use wheelhouse_net::program::ProgramError;
 
 /// Numbers of networks that are tried, and numbers on a network below that of broadcasts.
 const LAST: u8 = 250;

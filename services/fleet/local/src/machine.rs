@@ -9,9 +9,10 @@ use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::Command;
-use wheelhouse_cni::{ProgramError, Programs};
+use wheelhouse_cni::Programs;
 use wheelhouse_kubelet::pods::cgroup;
 use wheelhouse_kubelet::process::has_exited;
+use wheelhouse_net::program::ProgramError;
 
 use crate::directory::{Directory, Record};
 use crate::link::Link;

@@ -10,12 +10,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
+use wheelhouse_net::program::ProgramError;
 use wheelhouse_net::{Cidr, alone};
 use wheelhouse_runtime::files;
 use wheelhouse_tenant_types::mesh::PORT;
 
 use super::changes::{Changes, Dump};
-use crate::programs::{ProgramError, Programs};
+use crate::programs::Programs;
 
 /// Three characters of the public key complete the interface's name, because `wireguard-go` names its socket in /run after it, and nodes may
 /// share a machine.
@@ -142,7 +143,7 @@ pub fn names(links: &Value) -> impl Iterator<Item = &str> {
 fn wg(arguments: &[&str], input: &str) -> Result<String, ProgramError> {
     Programs::here().run("timeout", &[&[WG_TIMEOUT_SECONDS, "wg"], arguments].concat(), input).map_err(|error| match error {
         ProgramError::Failed { message, .. } if message.is_empty() => ProgramError::Failed { program: "wg", message: "timed out".to_owned() },
-        ProgramError::Failed { message, .. } => ProgramError::Failed { program: "wg", message: message.trim().to_owned() },
+        ProgramError::Failed { message, .. } => ProgramError::Failed { program: "wg", message },
         other => other,
     })
 }
