@@ -78,7 +78,8 @@ impl Node {
 
     fn open_tunnel(&self) {
         let (config, stop) = (self.config.clone(), self.tasks.stop_signal());
-        self.runtime.block_on(async { self.tasks.spawn("tunnel", wheelhouse_tunnel::run(config, stop)) });
+        let running = wheelhouse_tunnel::run(config, tokio::sync::oneshot::channel().0, Default::default(), stop);
+        self.runtime.block_on(async { self.tasks.spawn("tunnel", running) });
     }
 
     /// What a kubelet says of a pod that runs. Its address is this machine's, so that the tunnel reaches what listens here.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures::{FutureExt, StreamExt, stream};
 use serde::de::IgnoredAny;
-use wheelhouse_kinds::framework::dependency::{Dependency, Progress, in_order};
+use wheelhouse_kinds::framework::dependency::{Dependency, Progress};
 use wheelhouse_kinds::plan::{EventNote, Operation, PatchStrategy, Plan};
 use wheelhouse_kinds::reconciler::Failure;
 use wheelhouse_kinds::view::{Key, ResourceName};
@@ -46,16 +46,6 @@ impl Executor {
         let operations = Arc::new(Turns::new(MAX_IN_FLIGHT, MAX_TURN));
         let large_plans = Arc::new(Turns::new(LARGE_PLANS_AT_ONCE, MAX_PLAN_TURN));
         Self { client, resources, manager, operations, large_plans }
-    }
-
-    /// Runs all operations, or up to and including the first run of neighbours in which one fails.
-    pub async fn run(&self, operations: &[Operation]) -> Result<(), Failure> {
-        self.run_with(operations, in_order).await
-    }
-
-    /// Runs the operations. After a refusal it continues with those that do not depend on it.
-    pub async fn run_with(&self, operations: &[Operation], depends: Dependency) -> Result<(), Failure> {
-        self.run_in_turn(operations, depends).await.finish()
     }
 
     /// As [`run_with`](Self::run_with), and also returns the plan's events that are to be recorded.
@@ -138,6 +128,8 @@ fn failure(resource: &ResourceName, error: &ClientError) -> Failure {
 
 #[cfg(test)]
 mod tests {
+    use wheelhouse_kinds::framework::dependency::{in_order, same_object};
+
     use super::*;
     use crate::{ResponseBody, Transport, TransportError, full_body};
     use async_trait::async_trait;
@@ -182,10 +174,14 @@ mod tests {
         Operation::Update { resource: MAPS, subresource: "", object }
     }
 
+    async fn run(executor: &Executor, operations: &[Operation]) -> Result<(), Failure> {
+        executor.run_in_turn(operations, in_order).await.finish()
+    }
+
     #[tokio::test]
     async fn the_first_failure_ends_the_plan() {
         let (script, executor) = executor("PUT /api/v1/namespaces/a/configmaps/y");
-        let failure = executor.run(&[update("x"), update("y"), update("z")]).await.unwrap_err();
+        let failure = run(&executor, &[update("x"), update("y"), update("z")]).await.unwrap_err();
         assert_eq!((failure.code, failure.reason.as_str(), failure.message.as_str()), (404, "NotFound", "gone"));
         assert_eq!(*script.asked.lock().unwrap(), ["PUT /api/v1/namespaces/a/configmaps/x", "PUT /api/v1/namespaces/a/configmaps/y"]);
     }
@@ -210,7 +206,7 @@ mod tests {
     async fn large_plans_take_turns_and_a_small_one_passes_them() {
         let (server, executor) = stalled();
         let large = vec![update("x"); LARGE_PLAN];
-        let mut plans = futures::future::join_all([&large[..], &large, &large, &large[1..]].map(|plan| executor.run(plan)));
+        let mut plans = futures::future::join_all([&large[..], &large, &large, &large[1..]].map(|plan| run(&executor, plan)));
         for (wait, started) in [(MAX_PLAN_TURN / 2, 3), (MAX_PLAN_TURN, 4)] {
             assert!(tokio::time::timeout(wait, &mut plans).await.is_err());
             assert_eq!(*server.0.lock().unwrap(), started);
@@ -221,7 +217,7 @@ mod tests {
     async fn plans_share_the_limit_and_stalled_operations_leave_it() {
         let (server, executor) = stalled();
         let plan = [update("x")];
-        let mut plans = futures::future::join_all((0..3 * MAX_IN_FLIGHT).map(|_| executor.run(&plan)));
+        let mut plans = futures::future::join_all((0..3 * MAX_IN_FLIGHT).map(|_| run(&executor, &plan)));
         for (wait, started) in [(MAX_TURN / 2, MAX_IN_FLIGHT), (MAX_TURN, 2 * MAX_IN_FLIGHT)] {
             assert!(tokio::time::timeout(wait, &mut plans).await.is_err());
             assert_eq!(*server.0.lock().unwrap(), started);
@@ -232,14 +228,14 @@ mod tests {
     async fn deleting_what_is_gone_is_done() {
         let (_, executor) = executor("DELETE /api/v1/namespaces/a/configmaps/x");
         let delete = Operation::Delete { resource: MAPS, key: Key::new("a", "x"), options: DeleteOptions::default() };
-        assert_eq!(executor.run(&[delete]).await, Ok(()));
+        assert_eq!(run(&executor, &[delete]).await, Ok(()));
     }
 
     #[tokio::test]
     async fn refused_write_does_not_stop_the_writes_of_other_objects() {
         let (script, executor) = executor("");
         let plan = [update("guarded"), update("guarded"), update("z")];
-        let failure = executor.run_with(&plan, wheelhouse_kinds::framework::dependency::same_object).await.unwrap_err();
+        let failure = executor.run_in_turn(&plan, same_object).await.finish().unwrap_err();
         assert_eq!(failure.code, 403);
         assert_eq!(*script.asked.lock().unwrap(), ["PUT /api/v1/namespaces/a/configmaps/guarded", "PUT /api/v1/namespaces/a/configmaps/z"]);
     }

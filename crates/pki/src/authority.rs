@@ -124,12 +124,7 @@ impl Authority {
     }
 
     /// Signs a request as it is: its subject to the byte and its alternative names. Whether its contents are allowed is the caller's to decide.
-    pub fn sign_request(&self, request: &CertificateRequest, usage: Usage, validity: Validity) -> Result<Vec<u8>, AuthorityError> {
-        self.sign_request_for(request, usage, KeyUses::BOTH, validity)
-    }
-
-    /// Like [`Self::sign_request`], with only the given key usages.
-    pub fn sign_request_for(&self, request: &CertificateRequest, usage: Usage, uses: KeyUses, validity: Validity) -> Result<Vec<u8>, AuthorityError> {
+    pub fn sign_request(&self, request: &CertificateRequest, usage: Usage, uses: KeyUses, validity: Validity) -> Result<Vec<u8>, AuthorityError> {
         self.issue_raw(&request.raw_subject, &request.alt_names, usage, uses, validity, &request.public_key_der)
     }
 
@@ -289,7 +284,7 @@ mod tests {
         );
         let request = CertificateRequest::parse_pem(&csr).unwrap();
         assert_eq!(request.subject, Subject::new("system:node:n1", &["system:nodes", "extra"]));
-        let der = authority.sign_request(&request, Usage::Client, day()).unwrap();
+        let der = authority.sign_request(&request, Usage::Client, KeyUses::BOTH, day()).unwrap();
         let info = CertificateInfo::parse(&der).unwrap();
         assert_eq!((info.subject, info.public_key_der), (request.subject.clone(), request.public_key_der.clone()));
         assert_eq!(info.alt_names, [AltName::Dns("n1".into()), AltName::Ip("10.0.0.7".parse().unwrap())]);
@@ -302,7 +297,7 @@ mod tests {
         let request = CertificateRequest::parse_pem(&pem).unwrap();
         let cases = [(false, false, None), (true, false, Some(0b001)), (false, true, Some(0b100)), (true, true, Some(0b101))];
         for (digital_signature, key_encipherment, bits) in cases {
-            let der = authority.sign_request_for(&request, Usage::Client, KeyUses { digital_signature, key_encipherment }, day()).unwrap();
+            let der = authority.sign_request(&request, Usage::Client, KeyUses { digital_signature, key_encipherment }, day()).unwrap();
             let (_, parsed) = X509Certificate::from_der(&der).unwrap();
             assert_eq!(parsed.key_usage().unwrap().map(|usage| usage.value.flags), bits);
         }

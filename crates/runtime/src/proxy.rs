@@ -32,6 +32,8 @@ const MAX_TRACEPARENT: usize = 128;
 pub struct Header {
     /// `None` for a local connection or an address family without ports.
     pub client: Option<SocketAddr>,
+    /// The address that the client connected to, if the connection is IPv4.
+    pub destination: Option<IpAddr>,
     /// The span at the endpoint that the connection belongs to.
     pub traceparent: Option<String>,
 }
@@ -84,11 +86,6 @@ pub fn local_header() -> Vec<u8> {
 
 /// Reads the header and nothing behind it. Set a deadline around it.
 pub async fn read_header(stream: &mut (impl AsyncRead + Unpin)) -> Result<Header, ProxyError> {
-    read_header_with_destination(stream).await.map(|(header, _)| header)
-}
-
-/// Like [`read_header`], and also returns the address that the client connected to, if the connection is IPv4.
-pub async fn read_header_with_destination(stream: &mut (impl AsyncRead + Unpin)) -> Result<(Header, Option<IpAddr>), ProxyError> {
     let mut fixed = [0; FIXED];
     stream.read_exact(&mut fixed).await.map_err(ProxyError::Read)?;
     if fixed[..12] != SIGNATURE {
@@ -105,7 +102,7 @@ pub async fn read_header_with_destination(stream: &mut (impl AsyncRead + Unpin))
         (PROXY, TCP4, &[_, _, _, _, a, b, c, d, ..]) => Some(IpAddr::from([a, b, c, d])),
         _ => None,
     };
-    Ok((Header { client, traceparent: traceparent_in(&rest[addresses..]) }, destination))
+    Ok(Header { client, destination, traceparent: traceparent_in(&rest[addresses..]) })
 }
 
 /// Extensions are a type, two bytes of length, and so many bytes. What is cut short ends the search.
@@ -153,11 +150,12 @@ mod tests {
         for (client, server) in
             [("192.0.2.7:40000", "198.51.100.1:6444"), ("[2001:db8::7]:40000", "[2001:db8::1]:6444"), ("192.0.2.7:1", "[2001:db8::1]:2")]
         {
-            let (client, server) = (client.parse().unwrap(), server.parse().unwrap());
+            let (client, server) = (client.parse().unwrap(), server.parse::<SocketAddr>().unwrap());
             let mut bytes = header(client, server, None);
             bytes.extend_from_slice(b"rest");
             let mut stream = &bytes[..];
-            assert_eq!(read_header(&mut stream).await.unwrap(), Header { client: Some(client), traceparent: None });
+            let destination = server.is_ipv4().then(|| server.ip());
+            assert_eq!(read_header(&mut stream).await.unwrap(), Header { client: Some(client), destination, traceparent: None });
             assert_eq!(stream, b"rest", "not a byte beyond the header is taken");
         }
         assert_eq!(read(&local_header()).await.unwrap(), Header::default());
@@ -168,7 +166,7 @@ mod tests {
         const PARENT: &str = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
         let (client, server) = ("192.0.2.7:1".parse().unwrap(), "192.0.2.8:2".parse().unwrap());
         let whole = header(client, server, Some(PARENT));
-        let expected = Header { client: Some(client), traceparent: Some(PARENT.to_owned()) };
+        let expected = Header { client: Some(client), destination: Some(server.ip()), traceparent: Some(PARENT.to_owned()) };
         assert_eq!(read(&whole).await.unwrap(), expected);
         // Another proxy's extension (here a NOOP) before it.
         let mut other = header(client, server, None);
@@ -180,7 +178,7 @@ mod tests {
         let mut cut = header(client, server, None);
         cut.extend_from_slice(&[TRACEPARENT, 0, 9, b'x']);
         cut[15] += 4;
-        assert_eq!(read(&cut).await.unwrap(), Header { client: Some(client), traceparent: None });
+        assert_eq!(read(&cut).await.unwrap(), Header { traceparent: None, ..expected });
         assert_eq!(read(&header(client, server, Some(&"x".repeat(500)))).await.unwrap().traceparent, None);
     }
 

@@ -17,7 +17,6 @@ use std::path::{Component, Path, PathBuf};
 
 /// What is lost with a tree.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Loss {
     /// Only what the program wrote for itself.
     OwnFiles,

@@ -218,12 +218,9 @@ pub fn shims(layout: &Layout) -> Vec<PathBuf> {
 }
 
 /// Brings the archives of the node's folder `images` into its runtime, before pods ask for them. One that cannot be read holds nothing up.
-pub async fn seed(layout: &Layout) {
-    seed_and_report(layout).await;
-}
-
-/// Like [`seed`], and returns a sentence for each archive that it skipped.
-pub(crate) async fn seed_and_report(layout: &Layout) -> Vec<String> {
+///
+/// Returns a sentence for each archive that it skipped.
+pub(crate) async fn seed(layout: &Layout) -> Vec<String> {
     let mut skipped = Vec::new();
     for archive in std::fs::read_dir(layout.images()).into_iter().flatten().flatten().map(|entry| entry.path()) {
         let error = match archive.extension().and_then(|extension| extension.to_str()) {

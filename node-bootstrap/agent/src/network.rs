@@ -20,7 +20,8 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, oneshot, watch};
 use wheelhouse_client::{Client, ClientError};
-use wheelhouse_cni::daemon::{NetworkError, PodEncryption, Report, Routing, Settings};
+use wheelhouse_cni::daemon::{NetworkError, Report, Routing, Settings};
+use wheelhouse_kinds::fleet::cluster::settings::PodEncryption;
 use wheelhouse_net::{Cidr, CidrError, KernelSupport, MissingFeature};
 use wheelhouse_runtime::{Metrics, Tasks};
 
@@ -165,7 +166,6 @@ impl ClusterNetwork {
             local_address: file.stock.then_some(host_dns::ADDRESS),
             cluster_networks: self.pod_cidrs(file).iter().chain(&self.services).cloned().collect(),
             resolv_conf: file.resolv_conf.clone(),
-            port: DNS_PORT,
         }
     }
 
@@ -277,7 +277,7 @@ impl Parts<'_> {
                 tasks.spawn("kube-proxy's configuration", stock::reconfigure_proxy(layout.clone(), file.clone(), network.clone()));
             }
         };
-        let following = pod_ranges::follow_with_doubts(self.client.clone(), self.layout.clone(), self.network.clone(), changed, doubted);
+        let following = pod_ranges::follow(self.client.clone(), self.layout.clone(), self.network.clone(), changed, doubted);
         self.tasks.spawn_until_stopped("pod ranges", following);
         ranges
     }
@@ -300,7 +300,7 @@ impl Parts<'_> {
             dns: network.dns.clone(),
         };
         let (client, stop) = (self.client.clone(), self.tasks.stop_signal());
-        self.tasks.spawn("network", wheelhouse_cni::daemon::run_with_settings(support, client, config, ranges, settings, report, stop));
+        self.tasks.spawn("network", wheelhouse_cni::daemon::run(support, client, config, ranges, settings, report, stop));
         Ok(())
     }
 
@@ -314,7 +314,7 @@ impl Parts<'_> {
         let (client, metrics, failed, stop) = (self.client.clone(), self.metrics.clone(), self.failures.clone(), self.tasks.stop_signal());
         self.tasks.spawn("metrics", proxy_metrics::serve(self.file.network.metrics_address(), metrics.clone(), self.tasks.clone()));
         self.tasks.spawn("kube-proxy", async move {
-            if let Err(error) = wheelhouse_proxy::run_with_ranges(support, client, config, ranges, &metrics, stop).await {
+            if let Err(error) = wheelhouse_proxy::run(support, client, config, ranges, &metrics, stop).await {
                 let _ = failed.send(error.into()).await;
             }
         });
@@ -326,7 +326,7 @@ impl Parts<'_> {
         let open = move |ports| redirect.serve(ports, listening);
         let (client, metrics, failed, stop) = (self.client.clone(), self.metrics.clone(), self.failures.clone(), self.tasks.stop_signal());
         self.tasks.spawn("dns", async move {
-            if let Err(error) = wheelhouse_dns::run_with_ports(client, config, ranges, &metrics, open, stop).await {
+            if let Err(error) = wheelhouse_dns::run(client, config, ranges, &metrics, open, stop).await {
                 let _ = failed.send(error.into()).await;
             }
         });

@@ -9,7 +9,7 @@ use serde_json::Value;
 use tokio::sync::watch;
 use wheelhouse_base::Backoff;
 use wheelhouse_client::{Api, Client, ClientError};
-use wheelhouse_cni::daemon::PodEncryption;
+use wheelhouse_kinds::fleet::cluster::settings::PodEncryption;
 
 use crate::network::{ClusterNetwork, NAME, NAMESPACE};
 

@@ -103,7 +103,7 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
     let mut skipped_archives = Vec::new();
     if file.runtime_socket.is_none() {
         containerd::ensure(&layout, &file, &runtime).await?;
-        skipped_archives = containerd::seed_and_report(&layout).await;
+        skipped_archives = containerd::seed(&layout).await;
     }
     let authority = layout.text(&layout.ca())?;
     let transport = NodeTransport::new(file.target(), authority.clone(), &layout.text(&layout.client())?)?;
@@ -156,7 +156,7 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
                 config.node_ips.extend(address);
                 tasks.spawn_until_stopped("IPv6 address", ipv6_address::follow(layout.clone(), address));
             }
-            let kubelet = wheelhouse_kubelet::start_with_trash(config, client.clone(), &file.endpoint, clock, Some(Arc::clone(&trash)), &tasks)?;
+            let kubelet = wheelhouse_kubelet::start(config, client.clone(), &file.endpoint, clock, Some(Arc::clone(&trash)), &tasks)?;
             if !is_on_trial {
                 kubelet.pod_check.set(Outcome::Pending);
             }
@@ -189,7 +189,7 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
         let disk = NodeDisk { client: client.clone(), node_name: file.node_name.clone(), root, trash: Arc::clone(&trash), cluster };
         tasks.spawn("node-disk volumes", disk.run(tasks.stop_signal()));
         let (tunnel_up, has_tunnel) = watch::channel(false);
-        tasks.spawn("tunnel", wheelhouse_tunnel::run_and_report(layout.tunnel(&file, client.clone()), api_listening, tunnel_up, tasks.stop_signal()));
+        tasks.spawn("tunnel", wheelhouse_tunnel::run(layout.tunnel(&file, client.clone()), api_listening, tunnel_up, tasks.stop_signal()));
         let errors = metrics::renewal_errors(&metrics, &Purpose::Client);
         tasks.spawn(
             "renew certificate",

@@ -83,7 +83,7 @@ pub async fn run(place: &Place) -> anyhow::Result<()> {
     let stop = tasks.stop_signal();
     tasks.spawn("dns", async move {
         let metrics = Metrics::default();
-        if let Err(error) = wheelhouse_dns::run_with_ports(client, config, watch::channel(Vec::new()).1, &metrics, open, stop).await {
+        if let Err(error) = wheelhouse_dns::run(client, config, watch::channel(Vec::new()).1, &metrics, open, stop).await {
             tracing::error!(error = &error as &dyn std::error::Error, "failed to serve DNS");
         }
     });

@@ -14,6 +14,7 @@ use std::io::ErrorKind;
 
 use api::Api;
 use serde_json::Value;
+use tokio::sync::watch;
 use wheelhouse_cni::daemon::{self, Config, Routing};
 use wheelhouse_cni::plugin::call;
 use wheelhouse_net::testing::{Namespace, PATIENCE, SILENCE, ask, can_run, enter, wait_for};
@@ -24,13 +25,13 @@ struct Node {
     name: &'static str,
     namespace: Namespace,
     directory: tempfile::TempDir,
-    pod_ranges: tokio::sync::watch::Sender<Vec<wheelhouse_net::Cidr>>,
+    pod_ranges: watch::Sender<Vec<wheelhouse_net::Cidr>>,
     daemon: Option<(StopHandle, std::thread::JoinHandle<()>)>,
 }
 
 impl Node {
     fn new(name: &'static str) -> Self {
-        let pod_ranges = tokio::sync::watch::Sender::new(vec!["10.244.0.0/16".parse().unwrap()]);
+        let pod_ranges = watch::Sender::new(vec!["10.244.0.0/16".parse().unwrap()]);
         Self { name, namespace: Namespace::new(name), directory: tempfile::tempdir().unwrap(), pod_ranges, daemon: None }
     }
 
@@ -49,7 +50,8 @@ impl Node {
         let thread = std::thread::spawn(move || {
             enter(&path);
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-            runtime.block_on(daemon::run_with_ranges(kernel, client, config, pod_ranges, stop));
+            let settings = watch::channel(daemon::Settings::default()).1;
+            runtime.block_on(daemon::run(kernel, client, config, pod_ranges, settings, watch::Sender::default(), stop));
         });
         self.daemon = Some((handle, thread));
     }

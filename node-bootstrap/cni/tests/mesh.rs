@@ -13,11 +13,12 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use tokio::sync::watch;
-use wheelhouse_cni::daemon::{self, Config, PodEncryption, Report, Routing, Settings};
+use wheelhouse_cni::daemon::{self, Config, Report, Routing, Settings};
 use wheelhouse_cni::plugin::call;
 use wheelhouse_net::KernelSupport;
 use wheelhouse_net::testing::{Capture, Namespace, PATIENCE, SILENCE, ask, can_run, enter};
 use wheelhouse_runtime::shutdown::{StopHandle, stop_pair};
+use wheelhouse_tenant_types::mesh::PodEncryption;
 use wheelhouse_tenant_types::mesh::{KEY, PORT, RELAY, SITE};
 
 use crate::cluster::api::Api;
@@ -120,7 +121,7 @@ impl Node {
         let thread = std::thread::spawn(move || {
             enter(&path);
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-            runtime.block_on(daemon::run_with_settings(KernelSupport::default(), client, config, ranges, settings, report, stop));
+            runtime.block_on(daemon::run(KernelSupport::default(), client, config, ranges, settings, report, stop));
         });
         self.daemon = Some((handle, thread));
     }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use k8s_openapi::api::core::v1::{Namespace, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{mpsc, watch};
 use wheelhouse_client::informer::{Change, Resource, follow};
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_net::Cidr;
@@ -45,8 +45,6 @@ pub struct Config {
     pub cluster_networks: Vec<String>,
     /// The file with the node's own resolvers, usually `/etc/resolv.conf`.
     pub resolv_conf: PathBuf,
-    /// The port to serve at each address.
-    pub port: u16,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -59,36 +57,10 @@ pub enum DnsError {
     Listen(SocketAddr, #[source] std::io::Error),
 }
 
-/// Runs until it is told to stop. Fails where it cannot bind; everything else is tried again for ever.
-pub async fn run(client: Client, config: Config, metrics: &Metrics, stop: Stop) -> Result<(), DnsError> {
-    run_and_notify(client, config, metrics, oneshot::channel().0, stop).await
-}
-
-/// Like [`run`], and reports when it listens. While another process serves the port, it loads the zone first.
-pub async fn run_and_notify(client: Client, config: Config, metrics: &Metrics, listening: oneshot::Sender<()>, stop: Stop) -> Result<(), DnsError> {
-    run_with_ranges(client, config, watch::channel(Vec::new()).1, metrics, listening, stop).await
-}
-
-/// Like [`run_and_notify`], in a cluster whose pod ranges grow: each change of `pod_ranges` adds to [`Config::cluster_networks`].
-pub async fn run_with_ranges(
-    client: Client,
-    config: Config,
-    pod_ranges: watch::Receiver<Vec<Cidr>>,
-    metrics: &Metrics,
-    listening: oneshot::Sender<()>,
-    stop: Stop,
-) -> Result<(), DnsError> {
-    let port = config.port;
-    let open = move |ports: Ports| async move {
-        ports.open(port).await?;
-        let _ = listening.send(());
-        Ok(())
-    };
-    run_with_ports(client, config, pod_ranges, metrics, open, stop).await
-}
-
-/// Like [`run_with_ranges`], but `open` chooses the ports instead of [`Config::port`]. Its error stops the server.
-pub async fn run_with_ports<Opening: Future<Output = Result<(), DnsError>>>(
+/// Runs until it is told to stop. `open` chooses the ports, and its error stops the server; everything else is tried again for ever.
+///
+/// Each change of `pod_ranges` adds to [`Config::cluster_networks`].
+pub async fn run<Opening: Future<Output = Result<(), DnsError>>>(
     client: Client,
     config: Config,
     mut pod_ranges: watch::Receiver<Vec<Cidr>>,

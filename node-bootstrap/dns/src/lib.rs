@@ -26,7 +26,7 @@ mod shared_port;
 mod transport;
 mod zone;
 
-pub use driver::{Config, DnsError, run, run_and_notify, run_with_ports, run_with_ranges};
+pub use driver::{Config, DnsError, run};
 pub use interface::remove as remove_interface;
 pub use ports::Ports;
 pub use zone::{Endpoint, Meaning, ServiceName, ServiceRecord, Zone};

@@ -14,7 +14,7 @@ use api::Api;
 use hickory_proto::op::{Message, MessageType, OpCode, Query, ResponseCode};
 use hickory_proto::rr::rdata::A;
 use hickory_proto::rr::{Name, RData, Record, RecordType};
-use wheelhouse_dns::Config;
+use wheelhouse_dns::{Config, Ports};
 use wheelhouse_net::testing::{Namespace, PATIENCE, can_run, enter, wait_for};
 use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::shutdown::stop_pair;
@@ -116,12 +116,12 @@ fn a_pod_resolves_names_of_the_cluster_and_of_the_outside() {
         local_address: None,
         cluster_networks: vec!["10.244.0.0/16".into(), "10.96.0.0/16".into()],
         resolv_conf,
-        port: 53,
     };
     let thread = std::thread::spawn(move || {
         enter(&path);
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        runtime.block_on(wheelhouse_dns::run(client, config, &Metrics::default(), stop)).unwrap();
+        let (pod_ranges, open) = (tokio::sync::watch::channel(Vec::new()).1, |ports: Ports| async move { ports.open(53).await });
+        runtime.block_on(wheelhouse_dns::run(client, config, pod_ranges, &Metrics::default(), open, stop)).unwrap();
     });
 
     let answers = |name: &str| by_datagram(&pod, name).map(|message| (message.metadata.response_code, message.answers.len()));

@@ -69,12 +69,9 @@ pub enum StartError {
 }
 
 /// Starts the kubelet. `api_address` (`host:port`) decides which of the machine's addresses is the node's.
-pub fn start(config: KubeletConfig, client: Client, api_address: &str, clock: Arc<dyn Clock>, tasks: &Tasks) -> Result<Kubelet, StartError> {
-    start_with_trash(config, client, api_address, clock, None, tasks)
-}
-
-/// Like [`start`]. The caller sweeps `trash`, and no pod is evicted for disk space while that helps.
-pub fn start_with_trash(
+///
+/// The caller sweeps `trash`, and no pod is evicted for disk space while that helps.
+pub fn start(
     config: KubeletConfig,
     client: Client,
     api_address: &str,

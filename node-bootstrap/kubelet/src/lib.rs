@@ -39,4 +39,4 @@ pub mod volumes;
 mod kubelet;
 
 pub use config::KubeletConfig;
-pub use kubelet::{Kubelet, STOP_GRACE, StartError, start, start_with_trash};
+pub use kubelet::{Kubelet, STOP_GRACE, StartError, start};

@@ -72,17 +72,8 @@ enum Event {
 /// Runs until it is told to stop. The rules stay in the kernel: connections go on while the node's program is replaced.
 ///
 /// Fails at once where nothing can work: no `nft`, or a port in use. Everything else is tried again for ever.
-pub async fn run(client: Client, config: Config, metrics: &Metrics, stop: Stop) -> Result<(), ProxyError> {
-    run_on(KernelSupport::default(), client, config, metrics, stop).await
-}
-
-/// Like [`run`], but leaves out the rules that the kernel does not support.
-pub async fn run_on(kernel: KernelSupport, client: Client, config: Config, metrics: &Metrics, stop: Stop) -> Result<(), ProxyError> {
-    run_with_ranges(kernel, client, config, watch::channel(Vec::new()).1, metrics, stop).await
-}
-
-/// Like [`run_on`], in a cluster whose pod ranges grow: each change of `pod_ranges` replaces [`Config::cluster_cidrs`].
-pub async fn run_with_ranges(
+/// It leaves out the rules that the kernel does not support. Each change of `pod_ranges` replaces [`Config::cluster_cidrs`].
+pub async fn run(
     kernel: KernelSupport,
     client: Client,
     config: Config,
@@ -119,7 +110,7 @@ pub async fn run_with_ranges(
         announced,
         is_excluded: false,
         families: families(&kernel, &config.cluster_cidrs),
-        planner: Planner::for_kernel(&kernel, node, &config.cluster_cidrs, config.own_addresses),
+        planner: Planner::new(&kernel, node, &config.cluster_cidrs, config.own_addresses),
         listed: Listed::default(),
         slice_owners: BTreeMap::new(),
         is_loaded: false,

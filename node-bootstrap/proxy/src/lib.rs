@@ -35,7 +35,7 @@ mod resolve;
 mod rules;
 mod sample;
 
-pub use driver::{Config, ProxyError, run, run_on, run_with_ranges};
+pub use driver::{Config, ProxyError, run};
 pub use facts::{NodeFacts, Protocol, ServiceFacts, ServiceName, SliceFacts};
 pub use planner::{Commit, Planner, StaleFlow};
 pub use sample::sample_rules;

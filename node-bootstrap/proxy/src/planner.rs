@@ -56,13 +56,8 @@ pub struct Commit {
 }
 
 impl Planner {
-    /// `pods` are the networks of all pods of the cluster, in CIDR notation.
-    pub fn new(node: NodeFacts, pods: &[String], own: BTreeSet<IpAddr>) -> Self {
-        Self::for_kernel(&KernelSupport::default(), node, pods, own)
-    }
-
-    /// Like [`Planner::new`], but leaves out the rules that the kernel does not support.
-    pub fn for_kernel(kernel: &KernelSupport, node: NodeFacts, pods: &[String], own: BTreeSet<IpAddr>) -> Self {
+    /// `pods` are the networks of all pods of the cluster, in CIDR notation. It leaves out the rules that the kernel does not support.
+    pub fn new(kernel: &KernelSupport, node: NodeFacts, pods: &[String], own: BTreeSet<IpAddr>) -> Self {
         let claims = Family::BOTH.map(|family| {
             let features = kernel.features(family);
             Claims::new(family, features, rules::frame(family, features, &of_family(pods, family)))
@@ -325,7 +320,7 @@ mod tests {
     }
 
     fn planner() -> Planner {
-        Planner::new(NodeFacts { name: "n1".into(), zone: None }, &["10.244.0.0/16".to_owned()], BTreeSet::new())
+        Planner::new(&KernelSupport::default(), NodeFacts { name: "n1".into(), zone: None }, &["10.244.0.0/16".to_owned()], BTreeSet::new())
     }
 
     proptest! {
@@ -382,7 +377,7 @@ mod tests {
         let spec = json!({"type": "LoadBalancer", "clusterIP": "10.96.0.9", "externalTrafficPolicy": "Local", "healthCheckNodePort": 30000,
             "ports": [{"port": 80}]});
         let service = ServiceFacts::of(&from_value(json!({"spec": spec})).unwrap()).unwrap();
-        let mut planner = Planner::new(NodeFacts { name: "n".into(), zone: None }, &[], BTreeSet::new());
+        let mut planner = Planner::new(&KernelSupport::default(), NodeFacts { name: "n".into(), zone: None }, &[], BTreeSet::new());
         planner.set_service(service.name.clone(), Some(service.clone()));
         for (ready, expected) in [(true, 1), (false, 0)] {
             let endpoint =

@@ -30,7 +30,7 @@ fn apply(planner: &mut Planner, object: Value) {
 /// The part of a table that services put there.
 fn contributed(planner: &Planner, pods: &[String]) -> String {
     let node = NodeFacts { name: "n1".into(), zone: None };
-    let empty = Planner::new(node, pods, Default::default()).rulesets();
+    let empty = Planner::new(&Default::default(), node, pods, Default::default()).rulesets();
     planner.rulesets().iter().zip(&empty).map(|(full, empty)| full.diff(empty).render()).collect()
 }
 
@@ -39,7 +39,7 @@ fn run(name: &str) {
     let world: Value = serde_norway::from_str(&std::fs::read_to_string(path.with_extension("yaml")).unwrap()).unwrap();
     let pods = ["10.244.0.0/16".to_owned(), "fd00:244::/56".to_owned()];
     let node = NodeFacts { name: "n1".into(), zone: Some("a".into()) };
-    let mut planner = Planner::new(node, &pods, ["10.96.0.10".parse().unwrap()].into());
+    let mut planner = Planner::new(&Default::default(), node, &pods, ["10.96.0.10".parse().unwrap()].into());
     let mut out = String::new();
     for (number, step) in world["steps"].as_sequence().unwrap().iter().enumerate() {
         for object in step["objects"].as_sequence().unwrap() {

@@ -74,7 +74,7 @@ impl World {
         let thread = std::thread::spawn(move || {
             wheelhouse_net::testing::enter(&path);
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-            runtime.block_on(wheelhouse_proxy::run_with_ranges(kernel, client, config, pod_ranges, &metrics, stop)).unwrap();
+            runtime.block_on(wheelhouse_proxy::run(kernel, client, config, pod_ranges, &metrics, stop)).unwrap();
         });
         self.proxy = Some((handle, thread));
     }

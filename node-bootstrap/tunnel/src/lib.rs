@@ -74,17 +74,9 @@ pub struct TunnelConfig {
 }
 
 /// Runs until stopped; failures are logged and tried again.
-pub async fn run(config: TunnelConfig, stop: Stop) {
-    run_and_notify(config, oneshot::channel().0, stop).await;
-}
-
-/// Like [`run`], and reports when the API address accepts connections.
-pub async fn run_and_notify(config: TunnelConfig, listening: oneshot::Sender<()>, stop: Stop) {
-    run_and_report(config, listening, watch::Sender::new(false), stop).await;
-}
-
-/// Like [`run_and_notify`], and reports whether any replica has a tunnel.
-pub async fn run_and_report(config: TunnelConfig, listening: oneshot::Sender<()>, is_up: watch::Sender<bool>, mut stop: Stop) {
+///
+/// It reports when the API address accepts connections, and whether any replica has a tunnel.
+pub async fn run(config: TunnelConfig, listening: oneshot::Sender<()>, is_up: watch::Sender<bool>, mut stop: Stop) {
     let tasks = Tasks::new("tunnel");
     let config = Arc::new(config);
     tasks.spawn("api-port", api_port::serve(Arc::clone(&config), listening, tasks.clone()));

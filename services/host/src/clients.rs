@@ -147,7 +147,8 @@ struct Connection {
 async fn begin(mut stream: TcpStream, serving: &Serving, base_domain: &str) -> io::Result<Connection> {
     stream.set_nodelay(true)?;
     let here = stream.peer_addr()?;
-    let (header, destination) = proxy::read_header_with_destination(&mut stream).await.map_err(io::Error::other)?;
+    let header = proxy::read_header(&mut stream).await.map_err(io::Error::other)?;
+    let destination = header.destination;
     let client: SocketAddr = header.client.unwrap_or(here);
     let mut hello = LazyConfigAcceptor::new(Acceptor::default(), stream).await?;
     let name = hello.client_hello().server_name().unwrap_or_default().to_ascii_lowercase();

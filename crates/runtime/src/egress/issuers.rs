@@ -126,7 +126,6 @@ pub struct Published<K> {
 
 /// An issuer's UserInfo endpoint (OpenID Connect Core, 5.3).
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct UserInfoEndpoint {
     /// As published. [`Egress`] refuses it unless it is a valid HTTPS URL.
     pub url: String,

@@ -36,7 +36,6 @@ use wheelhouse_net::nft::{LoadedTable, NftError};
 use wheelhouse_net::program::ProgramError;
 use wheelhouse_net::{Cidr, Family, KernelSupport, Recheck};
 use wheelhouse_runtime::{Stop, Tasks};
-pub use wheelhouse_tenant_types::mesh::PodEncryption;
 
 pub use fabric::{Fabric, NodeNetwork, Routing, plan as plan_fabric};
 pub(crate) use kernel::masquerade;
@@ -116,35 +115,10 @@ enum Event {
 }
 
 /// Runs until it is told to stop. Interfaces, routes and rules stay, so that pods go on while the program is replaced.
-pub async fn run(client: Client, config: Config, stop: Stop) {
-    run_on(KernelSupport::default(), client, config, stop).await;
-}
-
-/// Like [`run`], but leaves out the rules that the kernel does not support.
-pub async fn run_on(support: KernelSupport, client: Client, config: Config, stop: Stop) {
-    let (_, pod_ranges) = watch::channel(config.cluster_cidrs.clone());
-    run_with_ranges(support, client, config, pod_ranges, stop).await;
-}
-
-/// Like [`run_on`], in a cluster whose pod ranges grow: each value of `pod_ranges` replaces [`Config::cluster_cidrs`].
-pub async fn run_with_ranges(support: KernelSupport, client: Client, config: Config, pod_ranges: watch::Receiver<Vec<Cidr>>, stop: Stop) {
-    run_and_report(support, client, config, pod_ranges, watch::Sender::default(), stop).await;
-}
-
-/// Like [`run_with_ranges`], and reports the result of each sync of the routes.
-pub async fn run_and_report(
-    support: KernelSupport,
-    client: Client,
-    config: Config,
-    pod_ranges: watch::Receiver<Vec<Cidr>>,
-    report: watch::Sender<Report>,
-    stop: Stop,
-) {
-    run_with_settings(support, client, config, pod_ranges, watch::channel(Settings::default()).1, report, stop).await;
-}
-
-/// Like [`run_and_report`], in a cluster that may encrypt pod traffic or have IPv6 Services.
-pub async fn run_with_settings(
+///
+/// It leaves out the rules that the kernel does not support. Each value of `pod_ranges` replaces [`Config::cluster_cidrs`], and `report` receives
+/// the result of each sync of the routes.
+pub async fn run(
     support: KernelSupport,
     client: Client,
     config: Config,

@@ -14,7 +14,6 @@ const NEIGHBOURS: usize = 3;
 
 /// The result of the last sync of bridge and routes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Report {
     /// This node's own, once pods can be attached to them.
     pub pod_cidrs: Vec<Cidr>,

@@ -97,7 +97,6 @@ pub struct CniError {
 /// Codes of the specification, section "Error".
 pub mod code {
     pub const INCOMPATIBLE_VERSION: u32 = 1;
-    pub const UNSUPPORTED_FIELD: u32 = 2;
     pub const INVALID_ENVIRONMENT: u32 = 4;
     pub const IO: u32 = 5;
     pub const DECODE: u32 = 6;

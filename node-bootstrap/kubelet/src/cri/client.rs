@@ -209,11 +209,6 @@ impl Runtime {
         *self.sandbox_starts.lock()
     }
 
-    /// How many sandboxes this client and its clones have failed to start.
-    pub fn sandbox_failures(&self) -> u64 {
-        self.sandbox_starts().failed
-    }
-
     pub async fn stop_sandbox(&self, id: &str) -> Result<(), CriError> {
         let request = within(api::StopPodSandboxRequest { pod_sandbox_id: id.to_owned() }, CALL);
         gone_is_fine(self.runtime.clone().stop_pod_sandbox(request).await.map(drop))

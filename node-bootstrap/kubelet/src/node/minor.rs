@@ -12,9 +12,7 @@ use serde_json::Value;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 use wheelhouse_client::{Client, ClientError};
-pub use wheelhouse_kinds::core::node::NEWEST_ANNOTATION;
 use wheelhouse_schema::Minor;
-pub use wheelhouse_schema::minor_number as number;
 
 use super::heartbeat::answered;
 use crate::spec::NodeFacts;
@@ -26,7 +24,7 @@ const RETRY: Duration = Duration::from_secs(1);
 /// The 36 of the cluster's `v1.36`. `None` if the API does not tell this client.
 pub async fn of_cluster(client: &Client) -> Result<Option<u32>, ClientError> {
     match answered(client.read::<Value>("/version")).await {
-        Ok(version) => Ok(version["gitVersion"].as_str().and_then(number)),
+        Ok(version) => Ok(version["gitVersion"].as_str().and_then(wheelhouse_schema::minor_number)),
         Err(error) if matches!(error.code(), 403 | 404) => Ok(None),
         Err(error) => Err(error),
     }

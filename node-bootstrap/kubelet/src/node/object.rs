@@ -10,11 +10,11 @@ use k8s_openapi::api::core::v1::{
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use wheelhouse_base::Timestamp;
+use wheelhouse_kinds::core::node::NEWEST_ANNOTATION;
 use wheelhouse_kinds::time::api_time;
 use wheelhouse_schema::Minor;
 
 use super::machine::{Machine, Space};
-use super::minor::NEWEST_ANNOTATION;
 use crate::config::KubeletConfig;
 use crate::cri::{Handler, Image, Profile};
 use crate::spec::memory::HugePages;
@@ -22,8 +22,6 @@ use crate::spec::settings::Reserved;
 
 /// Below this much available memory pods are evicted, so they are not promised it; upstream's `memory.available<100Mi`.
 pub const MEMORY_RESERVE: u64 = 100 << 20;
-/// Upstream's `nodefs.available<10%`.
-const DISK_RESERVE: u64 = 10;
 /// Images listed in the status; upstream's `nodeStatusMaxImages`.
 const MAX_IMAGES: usize = 50;
 
@@ -69,11 +67,6 @@ pub fn allocatable(machine: &Machine, reserved: Reserved) -> (i64, i64) {
     let memory = i64::try_from(machine.memory.saturating_sub(MEMORY_RESERVE)).unwrap_or(i64::MAX);
     let huge_pages: i64 = machine.reserved_huge_pages().map(HugePages::bytes).sum();
     ((i64::from(machine.cpus) * 1000 - reserved.cpu_milli).max(0), (memory - huge_pages).saturating_sub(reserved.memory).max(0))
-}
-
-/// Bytes of the node's disk that pods may use, with the default reserve.
-pub fn allocatable_storage(disk: Space) -> u64 {
-    storage_above_reserve(disk, DISK_RESERVE)
 }
 
 /// Rounds as the kubelet does, which keeps the share in 32 bits.

@@ -270,7 +270,7 @@ impl Executor {
         // A pod has an address as soon as it has a sandbox.
         let volumes = Volumes { folder: self.folder(pod), inputs, claimed, first: ips.is_empty(), now: self.clock.now() };
         let measured = |plugin: &str, took, succeeded| self.runtime.instruments.storage_operation(plugin, "volume_mount", took, succeeded);
-        let places = volumes.prepare_and_measure(measured).await.map_err(|error| error.to_string())?;
+        let places = volumes.prepare(measured).await.map_err(|error| error.to_string())?;
         volumes.group_conflicts().for_each(|warning| self.event(pod, EventType::Warning, "AlreadyMountedVolume", warning));
         Ok(places)
     }
@@ -384,7 +384,7 @@ impl Executor {
     }
 
     async fn hook(&self, pod: &Pod, target: &Target, hook: &LifecycleHandler, limit: Duration) -> Result<(), String> {
-        if let Some(warning) = self.prober.hook_with_warning(target, hook, limit).await? {
+        if let Some(warning) = self.prober.hook(target, hook, limit).await? {
             self.event(pod, EventType::Warning, "LifecycleHTTPFallback", warning);
         }
         Ok(())

@@ -152,13 +152,8 @@ impl Prober {
         })
     }
 
-    /// A life-cycle hook, within `limit`.
-    pub async fn hook(&self, target: &Target, hook: &LifecycleHandler, limit: Duration) -> Result<(), String> {
-        self.hook_with_warning(target, hook, limit).await.map(drop)
-    }
-
-    /// The warning says that an HTTPS hook reached a plain server, and was sent again without TLS.
-    pub(crate) async fn hook_with_warning(&self, target: &Target, hook: &LifecycleHandler, limit: Duration) -> Result<Option<String>, String> {
+    /// A life-cycle hook, within `limit`. The warning says that an HTTPS hook reached a plain server, and was sent again without TLS.
+    pub(crate) async fn hook(&self, target: &Target, hook: &LifecycleHandler, limit: Duration) -> Result<Option<String>, String> {
         let work = async {
             if let Some(exec) = &hook.exec {
                 self.exec(target, exec, limit).await.map(|()| None).map_err(|error| error.to_string())
@@ -445,9 +440,9 @@ mod tests {
         assert_eq!(prober.probe(&target, &probe("/sloppy")).await, Ok(None));
         assert_eq!(prober.probe(&target, &probe("/away")).await, Ok(Some("Probe terminated redirects, Response body: hi".to_owned())));
         let hook = |path: &str| serde_json::from_value::<LifecycleHandler>(json!({"httpGet": {"port": port, "path": path}})).unwrap();
-        assert_eq!(prober.hook(&target, &hook("/bad"), Duration::from_secs(10)).await, Ok(()), "a hook is told and not asked");
+        assert_eq!(prober.hook(&target, &hook("/bad"), Duration::from_secs(10)).await, Ok(None), "a hook is told and not asked");
         let https = serde_json::from_value(json!({"httpGet": {"port": port, "scheme": "HTTPS"}})).unwrap();
-        let warning = prober.hook_with_warning(&target, &https, Duration::from_secs(10)).await.unwrap();
+        let warning = prober.hook(&target, &https, Duration::from_secs(10)).await.unwrap();
         assert!(warning.unwrap().ends_with("retry with HTTP succeeded"));
         let tcp: Probe = serde_json::from_value(json!({"tcpSocket": {"port": port}})).unwrap();
         assert!(prober.probe(&target, &tcp).await.is_ok());

@@ -54,12 +54,9 @@ pub struct Volumes<'a> {
 
 impl Volumes<'_> {
     /// Makes every volume in use and answers where each lies. Doing it again changes only files whose sources changed.
-    pub async fn prepare(&self) -> Result<BTreeMap<String, PathBuf>, VolumeError> {
-        self.prepare_and_measure(|_, _, _| {}).await
-    }
-
+    ///
     /// `measured` gets each volume's plugin, the time that it took and whether it succeeded. CSI volumes are measured where they are published.
-    pub(crate) async fn prepare_and_measure(&self, measured: impl Fn(&str, Duration, bool)) -> Result<BTreeMap<String, PathBuf>, VolumeError> {
+    pub(crate) async fn prepare(&self, measured: impl Fn(&str, Duration, bool)) -> Result<BTreeMap<String, PathBuf>, VolumeError> {
         let mounted = mounts::below(&self.folder).unwrap_or_default();
         let mut places = BTreeMap::new();
         let used = claims::used_names(self.inputs.pod);
@@ -501,7 +498,7 @@ mod tests {
         let claimed = BTreeMap::new();
         let inputs = Inputs { pod: &pod, node: &node, ips: &[], references: &references, tokens: &tokens };
         let mut volumes = Volumes { folder: folder.path().to_owned(), inputs, claimed: &claimed, first: false, now: SystemClock.now() };
-        assert!(volumes.prepare().await.is_err(), "the volume has no files to keep");
+        assert!(volumes.prepare(|_, _, _| {}).await.is_err(), "the volume has no files to keep");
 
         let places: Vec<PathBuf> = volumes.volumes().map(|volume| volumes.place(volume)).collect();
         let old = payload::Payload::from([("key".to_owned(), payload::File { bytes: b"old".to_vec(), mode: 0o644, owner: None })]);
@@ -517,7 +514,7 @@ mod tests {
             assert_eq!(volumes.one(volume, &places).await.unwrap(), volumes.place(volume));
         }
         volumes.first = true;
-        assert!(volumes.prepare().await.is_err(), "a pod that starts needs every source");
+        assert!(volumes.prepare(|_, _, _| {}).await.is_err(), "a pod that starts needs every source");
     }
 
     /// Prepares and refreshes the volumes of a pod that starts, and returns their names.
@@ -527,7 +524,7 @@ mod tests {
         let (node, references, tokens) = (NodeFacts::default(), References::default(), BTreeMap::new());
         let inputs = Inputs { pod: &pod, node: &node, ips: &[], references: &references, tokens: &tokens };
         let volumes = Volumes { folder: folder.path().to_owned(), inputs, claimed, first: true, now: SystemClock.now() };
-        let places = volumes.prepare().await?;
+        let places = volumes.prepare(|_, _, _| {}).await?;
         volumes.refresh().map(|()| places.into_keys().collect())
     }
 

@@ -65,7 +65,7 @@ impl CertificateEffects {
         };
         let validity = Validity::lasting(self.clock.now(), Duration::from_secs(input.seconds));
         let uses = KeyUses { digital_signature: input.signature, key_encipherment: input.encipherment };
-        let certificate = self.authority.sign_request_for(&request, usage, uses, validity).map_err(|error| error.to_string())?;
+        let certificate = self.authority.sign_request(&request, usage, uses, validity).map_err(|error| error.to_string())?;
         Ok(Value::from(certificates_to_pem([certificate.as_slice()])))
     }
 }

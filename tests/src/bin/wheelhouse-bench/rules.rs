@@ -27,7 +27,7 @@ pub fn run(_: &Runtime) -> Result<()> {
 }
 
 async fn measure() -> Result<()> {
-    let mut planner = Planner::new(NodeFacts { name: "n1".into(), zone: None }, &["10.244.0.0/16".to_owned()], BTreeSet::new());
+    let mut planner = Planner::new(&Default::default(), NodeFacts { name: "n1".into(), zone: None }, &["10.244.0.0/16".to_owned()], BTreeSet::new());
     let started = Instant::now();
     for number in 0..SERVICES {
         let service = service(number);

@@ -13,8 +13,10 @@ use crate::parsers::inputs::{Trickle, damage, seeded, steps};
 pub fn headers() -> impl Strategy<Value = (Vec<u8>, Header)> {
     let ip = prop_oneof![any::<[u8; 4]>().prop_map(IpAddr::from), any::<[u8; 16]>().prop_map(|bytes| IpAddr::from(bytes).to_canonical())];
     let address = (ip, any::<u16>()).prop_map(SocketAddr::from);
-    (address.clone(), address, prop::option::of(".{0,32}"))
-        .prop_map(|(client, server, traceparent)| (header(client, server, traceparent.as_deref()), Header { client: Some(client), traceparent }))
+    (address.clone(), address, prop::option::of(".{0,32}")).prop_map(|(client, server, traceparent)| {
+        let destination = (client.is_ipv4() && server.is_ipv4()).then(|| server.ip());
+        (header(client, server, traceparent.as_deref()), Header { client: Some(client), destination, traceparent })
+    })
 }
 
 /// The header and the bytes that were left unread.

@@ -42,7 +42,6 @@ const MAX_GREETINGS: usize = 256;
 
 /// What the daemon needs to know beyond its [`Config`](super::Config), and which may change while it runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Settings {
     pub encryption: PodEncryption,
     pub service_cidrs: Vec<Cidr>,

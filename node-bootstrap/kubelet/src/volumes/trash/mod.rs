@@ -54,7 +54,6 @@ struct State {
 
 /// Why a volume was erased.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Cause {
     Expired,
     DiskPressure,
@@ -63,7 +62,6 @@ pub enum Cause {
 }
 
 /// The result of one [`Trash::sweep`].
-#[non_exhaustive]
 pub struct Erasure {
     pub volume: String,
     pub cause: Cause,
