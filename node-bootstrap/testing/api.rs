@@ -159,6 +159,11 @@ impl Transport for Memory {
             let (code, body) = object.map_or((404, String::new()), |object| (200, object.to_string()));
             return Ok(Response::builder().status(code).body(full_body(body)).unwrap());
         }
+        // The tests select the objects of one namespace by name.
+        let path = match path.split('/').collect::<Vec<_>>()[..] {
+            ["", "api", "v1", "namespaces", _, plural] => format!("/api/v1/{plural}"),
+            _ => path.clone(),
+        };
         if parameter("watch").is_none() {
             let wanted = state.objects.iter().filter(|((collection, ..), object)| *collection == path && is_selected(object, &only));
             let items: Vec<&Value> = wanted.map(|(_, object)| object).collect();

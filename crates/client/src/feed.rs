@@ -3,7 +3,7 @@
 //! A feed is a watch of a whole resource that sends slim objects in compressed batches. Its body is a sequence of frames: a 4-byte big-endian length,
 //! then a gzip member that holds watch events as JSON lines.
 //!
-//! A released agent relies on every path in `FEEDS`, so none may be removed. An older server does not send a path that is added later.
+//! A released agent relies on every path in `FEEDS`, so none may be removed.
 
 use std::fmt;
 use std::io::Write;

@@ -14,7 +14,7 @@ use crate::layout::{Layout, LayoutError, NodeFile};
 use crate::resolver;
 
 const POLL: Duration = Duration::from_secs(1);
-/// An agent that has not taken a request by then is of an earlier release.
+/// An agent that has not taken a request by then needs a restart by hand.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// DHCP clients and systemd-resolved remove a thing just before they put it back.
 const SETTLED_POLLS: u32 = 2;

@@ -5,7 +5,7 @@
 //! <state>/cni/bin   -> /opt/cni/bin
 //! ```
 //!
-//! The symbolic links are the only record of the choice, so containerd's configuration and older builds use the same paths on every node.
+//! The symbolic links are the only record of the choice, so containerd's configuration uses the same paths on every node.
 //! A running containerd watches the directory that it found at its start, so a node moves only while its containerd is down.
 
 use std::os::unix::fs::symlink;

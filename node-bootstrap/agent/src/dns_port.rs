@@ -7,18 +7,14 @@
 //!
 //! The server takes port 53 itself if the other way fails. With another CNI plugin it prefers port 53, because that plugin's NetworkPolicies would
 //! see the translated port.
-//!
-//! The rules are in the table that earlier releases use for `--stock` nodes, and delete or rewrite at their start. So a rollback leaves no rule that
-//! leads to a closed port.
 
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use tokio::process::Command;
 use tokio::sync::oneshot;
 use wheelhouse_dns::{DnsError, Ports};
 use wheelhouse_net::nft::{self, NftError};
-use wheelhouse_net::{Chain, DNS_LISTEN_PORT, Family, Recheck, Ruleset};
+use wheelhouse_net::{Chain, DNS_LISTEN_PORT, Family, Recheck, Ruleset, program};
 
 use crate::kernel::Components;
 use crate::layout::{Layout, NodeFile};
@@ -29,6 +25,8 @@ const TABLE: &str = "wheelhouse-host-dns";
 const RECHECK: Duration = Duration::from_secs(25);
 /// How long the rules wait for the NetworkPolicies of this build, which wait for the cluster's pods.
 const POLICIES_TIMEOUT: Duration = Duration::from_secs(30);
+/// `nft` may read all rules of the machine to list one chain.
+const LIST_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(100);
 
 /// Where a node's DNS queries go.
@@ -59,7 +57,7 @@ impl Redirect {
         }
         let redirected = async {
             ports.open(DNS_LISTEN_PORT).await?;
-            // The stand-in of an earlier release may be there.
+            // During an upgrade, the stand-in of an agent before 0.5.0 serves port 53.
             if ports.is_in_use(DNS_PORT) && !is_redirected().await {
                 ports.prepare_to_replace(DNS_PORT).await;
                 let _ = tokio::time::timeout(POLICIES_TIMEOUT, policies_allow_the_port()).await;
@@ -118,23 +116,14 @@ impl Redirect {
             let family = if address.is_ipv4() { "ipv4" } else { "ipv6" };
             let filter = format!("-D -f {family} -p udp --orig-dst {address} --orig-port-dst {DNS_PORT} --reply-port-src {port}");
             // It fails when there is no such entry.
-            let _ = Command::new("conntrack").args(filter.split(' ')).output().await;
+            let _ = program::run("conntrack", &filter.split(' ').collect::<Vec<_>>(), "", program::TIMEOUT).await;
         }
     }
 
-    /// For the stand-in, which leaves the rules alone. It takes port 53 as soon as they do not lead elsewhere, as when an earlier release starts.
-    pub async fn stand_in(self, ports: Ports, listening: oneshot::Sender<()>) -> Result<(), DnsError> {
-        let mut recheck = Recheck::every(RECHECK);
-        let was_redirected = is_redirected().await;
-        ports.open(if was_redirected { DNS_LISTEN_PORT } else { DNS_PORT }).await?;
+    /// For the stand-in, which leaves the rules alone and serves the port that they lead to.
+    pub async fn stand_in(ports: Ports, listening: oneshot::Sender<()>) -> Result<(), DnsError> {
+        ports.open(if is_redirected().await { DNS_LISTEN_PORT } else { DNS_PORT }).await?;
         let _ = listening.send(());
-        while is_redirected().await {
-            recheck.due().await;
-        }
-        // The port may be the machine's.
-        if was_redirected && ports.open(DNS_PORT).await.is_ok() {
-            self.forget_flows_to(DNS_LISTEN_PORT).await;
-        }
         Ok(())
     }
 }
@@ -147,7 +136,7 @@ async fn is_redirected() -> bool {
     names_listen_port(TABLE, "output").await == Some(true)
 }
 
-/// An earlier release lets isolated pods reach only port 53.
+/// The rules of an agent before 0.5.0 let isolated pods reach only port 53.
 async fn policies_allow_the_port() {
     while names_listen_port(wheelhouse_cni::policy::TABLE, "input").await == Some(false) {
         tokio::time::sleep(POLL).await;
@@ -157,9 +146,8 @@ async fn policies_allow_the_port() {
 /// Whether a chain's rules have [`DNS_LISTEN_PORT`]. `None` if neither family has the chain.
 async fn names_listen_port(table: &str, chain: &str) -> Option<bool> {
     for family in Family::BOTH {
-        let listed = Command::new("nft").args(["list", "chain", family.keyword(), table, chain]).output().await.ok()?;
-        if listed.status.success() {
-            return Some(String::from_utf8_lossy(&listed.stdout).contains(&DNS_LISTEN_PORT.to_string()));
+        if let Ok(listed) = program::run("nft", &["list", "chain", family.keyword(), table, chain], "", LIST_TIMEOUT).await {
+            return Some(listed.contains(&DNS_LISTEN_PORT.to_string()));
         }
     }
     None

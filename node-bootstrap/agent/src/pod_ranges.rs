@@ -2,15 +2,11 @@
 //!
 //! A cluster lists ranges that it may never need, and its machines or their LAN may be in one of them. So a further range counts as the pods' only
 //! once a Node's pod CIDR is in it. It then counts for good, also after a restart of the agent.
-//!
-//! A service of release 0.4.0 does not let nodes watch the ConfigMap. So the agent also reads it when a Node is outside all ranges that it knows.
 
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::Node;
 use tokio::sync::watch;
-use tokio::time::Instant;
-use wheelhouse_base::Backoff;
 use wheelhouse_client::informer::{Objects, Resource, keep};
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_cni::daemon::NodeNetwork;
@@ -22,16 +18,13 @@ use crate::published_network::{self, Published};
 
 const NODES: Resource = Resource { group: "", version: "v1", plural: "nodes" };
 
-/// Between reads of the list while a Node is outside all ranges. An imported Node may stay there.
-const REREAD: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_secs(300) };
+/// The longest wait before the Nodes are listed again after a failure.
+const RELIST: Duration = Duration::from_secs(1);
 
 /// Calls `changed` each time that more ranges are in use, or that the Service ranges or the encryption have changed. Runs until it is dropped.
-pub async fn follow(client: Client, layout: Layout, network: ClusterNetwork, changed: impl FnMut(&ClusterNetwork)) {
-    follow_with_doubts(client, layout, network, changed, drop).await;
-}
-
-/// Like [`follow`], and calls `doubted` with each new [`Published::doubt`].
-pub(crate) async fn follow_with_doubts(
+///
+/// `doubted` receives each new [`Published::doubt`].
+pub(crate) async fn follow(
     client: Client,
     layout: Layout,
     mut network: ClusterNetwork,
@@ -42,18 +35,12 @@ pub(crate) async fn follow_with_doubts(
     let report = move |all: &Objects<Node>| drop(sender.send_replace(all.values().flat_map(|node| NodeNetwork::of(node).pod_cidrs).collect()));
     let (publish, mut published) = watch::channel(Published { network: network.clone(), doubt: None });
     let following = async {
-        let (mut outside, mut rereads, mut next_read) = (0, 0, Instant::now());
         loop {
             let cidrs: Vec<Cidr> = nodes.borrow_and_update().clone();
             if take_into_use(&mut network, &cidrs) {
                 tracing::info!(ranges = network.pods.join(","), "another pod range is in use");
                 network.cache(&layout);
                 changed(&network);
-            }
-            let ranges = parse(&network.pods);
-            let now_outside = cidrs.iter().filter(|cidr| !ranges.iter().any(|range| range.contains(&cidr.first()))).count();
-            if now_outside > std::mem::replace(&mut outside, now_outside) {
-                (rereads, next_read) = (0, Instant::now());
             }
             tokio::select! {
                 Ok(()) = nodes.changed() => {}
@@ -69,19 +56,11 @@ pub(crate) async fn follow_with_doubts(
                         changed(&network);
                     }
                 }
-                () = tokio::time::sleep_until(next_read), if outside > 0 => {
-                    match ClusterNetwork::ask(&client).await {
-                        Ok(listed) => network.spare_pods = listed.spare_pods.into_iter().filter(|range| !network.pods.contains(range)).collect(),
-                        Err(error) => tracing::info!(error = &error as &dyn std::error::Error, "failed to read the cluster's pod ranges; retrying"),
-                    }
-                    next_read = Instant::now() + REREAD.delay(rereads);
-                    rereads += 1;
-                }
                 else => return,
             }
         }
     };
-    tokio::join!(keep(client.clone(), NODES, ListOptions::default(), REREAD.first, report), published_network::keep(&client, &publish), following);
+    tokio::join!(keep(client.clone(), NODES, ListOptions::default(), RELIST, report), published_network::keep(&client, &publish), following);
 }
 
 /// Moves the spare ranges that hold one of `node_cidrs` to those in use. Returns whether there were any.
@@ -125,15 +104,14 @@ mod tests {
         assert_eq!(network.pods, ["10.244.0.0/16"]);
 
         let (sender, mut seen) = tokio::sync::mpsc::unbounded_channel();
-        tokio::spawn(follow(api.client.clone(), layout.clone(), network, {
-            let mut last = String::new();
-            move |network| {
-                let ranges = network.pods.join(" ");
-                if std::mem::replace(&mut last, ranges.clone()) != ranges {
-                    sender.send(ranges).unwrap();
-                }
+        let mut last = String::new();
+        let changed = move |network: &ClusterNetwork| {
+            let ranges = network.pods.join(" ");
+            if network.pods.len() > 1 && std::mem::replace(&mut last, ranges.clone()) != ranges {
+                sender.send(ranges).unwrap();
             }
-        }));
+        };
+        tokio::spawn(follow(api.client.clone(), layout.clone(), network, changed, drop));
         node("b", "10.2.7.0/24");
         assert_eq!(seen.recv().await.unwrap(), "10.244.0.0/16 10.2.0.0/16");
         list("10.244.0.0/16,10.1.0.0/16,10.2.0.0/16,10.3.0.0/16");

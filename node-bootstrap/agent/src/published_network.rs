@@ -17,7 +17,7 @@ use crate::network::{ClusterNetwork, NAME, NAMESPACE};
 const ROLE: &str = "wheelhouse:cluster-network";
 /// Between watches.
 const REWATCH: Backoff = Backoff { first: Duration::from_millis(500), max: Duration::from_secs(15) };
-/// After repeated refusals, each of which is an audit event. A service of release 0.4.0 lets nodes only get the ConfigMap.
+/// After repeated refusals, each of which is an audit event.
 const AFTER_REFUSAL: Duration = Duration::from_secs(120);
 /// A starting API server may refuse a node before it has read the roles.
 const PASSING_REFUSALS: u32 = 3;
@@ -37,7 +37,11 @@ pub(crate) async fn keep(client: &Client, published: &watch::Sender<Published>) 
         let delay = match watch_changes(&api, published).await {
             Ok(()) => REWATCH.delay(std::mem::take(&mut failures)),
             Err(error) if error.code() == 403 && failures > PASSING_REFUSALS => {
-                get_once(&api, published).await;
+                let doubt = format!(
+                    "this node misses changes of podEncryption, because it may not read ConfigMap {NAMESPACE}/{NAME}; \
+                     delete Role and RoleBinding {NAMESPACE}/{ROLE}, which the control plane then restores"
+                );
+                published.send_modify(|published| published.doubt = Some(doubt));
                 AFTER_REFUSAL
             }
             Err(error) => {
@@ -64,19 +68,6 @@ async fn watch_changes(api: &Api<'_>, published: &watch::Sender<Published>) -> R
         next = watcher.next().await;
     }
     Ok(())
-}
-
-async fn get_once(api: &Api<'_>, published: &watch::Sender<Published>) {
-    match api.get(NAME).await {
-        Ok(object) => published.send_modify(|published| published.update(&object)),
-        Err(error) if error.code() == 403 => published.send_modify(|published| {
-            published.doubt = Some(format!(
-                "this node misses changes of podEncryption, because it may not read ConfigMap {NAMESPACE}/{NAME}; \
-                 delete Role and RoleBinding {NAMESPACE}/{ROLE}, which the control plane then restores"
-            ));
-        }),
-        Err(error) => tracing::info!(%error, "failed to get the cluster's network configuration; retrying"),
-    }
 }
 
 impl Published {
@@ -130,23 +121,23 @@ mod tests {
         assert_eq!((published.network.encryption(), published.doubt), (PodEncryption::Preferred, None));
     }
 
-    /// Refuses all but a get, and that too if it has no object.
-    struct OnlyGet(watch::Receiver<Option<Value>>);
+    /// Lists its object, and refuses all requests while it has none.
+    struct Server(watch::Receiver<Option<Value>>);
 
     #[async_trait::async_trait]
-    impl Transport for OnlyGet {
-        async fn send(&self, request: Request<Bytes>) -> Result<Response<ResponseBody>, TransportError> {
-            let object = self.0.borrow().clone().filter(|_| request.uri().path().ends_with(NAME));
-            let (code, body) = object.map_or((403, String::new()), |object| (200, object.to_string()));
+    impl Transport for Server {
+        async fn send(&self, _: Request<Bytes>) -> Result<Response<ResponseBody>, TransportError> {
+            let object = self.0.borrow().clone();
+            let (code, body) = object.map_or((403, String::new()), |object| (200, json!({"items": [object]}).to_string()));
             Ok(Response::builder().status(code).body(full_body(body)).unwrap())
         }
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_node_that_may_not_watch_polls_and_says_so_if_it_may_not_get_either() {
+    async fn a_node_that_may_not_watch_says_so_until_it_may() {
         let (stored, served) = watch::channel(None);
         let (sender, mut published) = watch::channel(unknown());
-        tokio::spawn(async move { keep(&Client::new(Arc::new(OnlyGet(served))), &sender).await });
+        tokio::spawn(async move { keep(&Client::new(Arc::new(Server(served))), &sender).await });
         assert!(published.wait_for(|published| published.doubt.is_some()).await.unwrap().doubt.as_ref().unwrap().contains("may not read"));
         stored.send_replace(Some(config_map("10.96.0.10", "required")));
         assert_eq!(published.wait_for(|published| published.doubt.is_none()).await.unwrap().network.encryption(), PodEncryption::Required);

@@ -9,7 +9,7 @@
 //! The processes overlap on the ports with `SO_REUSEPORT`. Passing the sockets on is not enough: resolvers time out before the next agent reads them.
 //! A permanent second process would cost memory on every node, and would need the same overlap for its own upgrade.
 //!
-//! The stand-in exits when the pid file names a process that has not asked to keep it. So it also frees the ports for `leave` and for an older build.
+//! The stand-in exits when the pid file names a process that has not asked to keep it. So it also frees the ports for `leave`.
 
 use std::fs::{self, File};
 use std::io;
@@ -78,8 +78,7 @@ pub async fn run(place: &Place) -> anyhow::Result<()> {
     let (dns_listening, dns) = oneshot::channel();
     tasks.spawn("api-port", wheelhouse_tunnel::serve_api(Arc::new(layout.tunnel(&file, client.clone())), api_listening, tasks.clone()));
     let config = network.dns_config(&file);
-    let redirect = Redirect::new(&layout, &file, &network.dns);
-    let open = move |ports| redirect.stand_in(ports, dns_listening);
+    let open = move |ports| Redirect::stand_in(ports, dns_listening);
     let stop = tasks.stop_signal();
     tasks.spawn("dns", async move {
         let metrics = Metrics::default();

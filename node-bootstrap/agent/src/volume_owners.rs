@@ -8,7 +8,7 @@
 //! ```
 //!
 //! A live volume never moves, because its PersistentVolume has the path. The record is next to the
-//! volume, where pods cannot see it, and older agents ignore it. A deleted volume has its cluster in
+//! volume, where pods cannot see it. A deleted volume has its cluster in
 //! its name instead.
 
 use std::fs::{self, DirBuilder};

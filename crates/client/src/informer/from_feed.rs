@@ -1,4 +1,4 @@
-//! Fills a shared informer's cache from a [feed](crate::feed), or from the plain watch with which an older server answers the same request.
+//! Fills a shared informer's cache from a [feed](crate::feed), or from the plain watch with which the server answers if the objects are too large for one.
 //!
 //! A feed's events take effect together, at the bookmark that ends their batch. Only a bookmark is a point to resume from.
 

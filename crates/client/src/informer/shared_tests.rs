@@ -94,7 +94,7 @@ async fn subscribers_share_one_feed_and_see_whole_batches() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_plain_watch_of_an_older_server_gives_the_same_slim_objects() {
+async fn a_plain_watch_in_place_of_a_feed_gives_the_same_slim_objects() {
     let (client, mut requests) = serve("application/json");
     let (_task, mut seen) = names(&client);
     let (_, stream) = requests.recv().await.unwrap();

@@ -1,7 +1,6 @@
 //! Accepts the tunnel's packets only from Nodes' addresses.
 //!
-//! The rules share the masquerade table, which every release rewrites whole. After a rollback, a
-//! table of their own would go on dropping the packets of nodes that join later.
+//! The rules are part of the masquerade table.
 
 use wheelhouse_net::{Chain, Family, Ruleset, Set};
 

@@ -99,7 +99,7 @@ impl Ipam {
         Ok(given)
     }
 
-    /// Adds the pod to the records of its addresses, as a third line, which older builds ignore.
+    /// Adds the pod to the records of its addresses, as a third line.
     pub fn set_owner(&self, addresses: &[IpAddr], pod: &str) -> Result<(), IpamError> {
         for path in addresses.iter().map(|address| self.path_of(address)) {
             let written = OpenOptions::new().append(true).open(&path).and_then(|mut file| file.write_all(format!("{pod}\n").as_bytes()));

@@ -1,6 +1,6 @@
 //! The mesh's nftables rules. Pure.
 //!
-//! They share the masquerade table, which every release rewrites whole, so an older agent erases them.
+//! They are part of the masquerade table.
 
 use wheelhouse_net::{Chain, Family, Ruleset, Set};
 use wheelhouse_tenant_types::mesh::{MeshNode, PodEncryption};
