@@ -168,7 +168,7 @@ mod tests {
     #[test]
     fn a_repeated_key_is_refused_also_inside_a_free_form_value() {
         let problem = body::<Value>(&r#"{"policy": {"rules": [{"level": "Metadata"}], "rules": []}}"#.into()).unwrap_err();
-        assert_eq!((problem.status, problem.detail.contains("duplicate entry with key \"rules\"")), (422, true));
+        assert_eq!((problem.status.as_u16(), problem.detail.contains("duplicate entry with key \"rules\"")), (422, true));
     }
 
     #[test]

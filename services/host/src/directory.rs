@@ -25,7 +25,6 @@ use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::net::SocketAddr;
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
@@ -261,13 +260,22 @@ impl Directory {
 
     /// Removes and overwrites the file: it holds a wrapped key. Missing is fine.
     pub fn remove_replica(&self, name: &str) -> Result<(), DirectoryError> {
-        // An interrupted write leaves a draft, which was a `.new` file up to 0.5.0.
-        let drafts = files::leftovers(&self.path(ACTIVE), &format!("{name}.json"));
-        let named = [format!("{ACTIVE}/{name}.json.new"), format!("{QUARANTINED}/{name}.json"), format!("{ACTIVE}/{name}.json")];
-        drafts.into_iter().chain(named.map(|file| self.path(&file))).try_for_each(|path| self.shred(path))
+        // Up to 0.5.0, an interrupted write left the `.new` file.
+        let files = [format!("{ACTIVE}/{name}.json.new"), format!("{QUARANTINED}/{name}.json"), format!("{ACTIVE}/{name}.json")];
+        files.iter().try_for_each(|file| self.shred(file))
     }
 
-    fn shred(&self, path: PathBuf) -> Result<(), DirectoryError> {
+    fn shred(&self, name: &str) -> Result<(), DirectoryError> {
+        self.shred_drafts(name)?;
+        self.shred_file(self.path(name))
+    }
+
+    fn shred_drafts(&self, name: &str) -> Result<(), DirectoryError> {
+        let (folder, file) = name.rsplit_once('/').unwrap_or((".", name));
+        files::leftovers(&self.path(folder), file).into_iter().try_for_each(|draft| self.shred_file(draft))
+    }
+
+    fn shred_file(&self, path: PathBuf) -> Result<(), DirectoryError> {
         let shredded = || {
             let mut file = match OpenOptions::new().write(true).open(&path) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),

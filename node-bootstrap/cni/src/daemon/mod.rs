@@ -36,6 +36,7 @@ use wheelhouse_net::nft::{LoadedTable, NftError};
 use wheelhouse_net::program::ProgramError;
 use wheelhouse_net::{Cidr, Family, KernelSupport, Recheck};
 use wheelhouse_runtime::{Stop, Tasks};
+use wheelhouse_tenant_types::mesh::PodEncryption;
 
 pub use fabric::{Fabric, NodeNetwork, Routing, plan as plan_fabric};
 pub(crate) use kernel::masquerade;

@@ -1,8 +1,7 @@
 //! State that must outlive the agent, because neither the runtime nor the API server records who holds a device or a CPU.
 
 use std::fs;
-use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::io;
 use std::path::{Path, PathBuf};
 
 use parking_lot::{Mutex, MutexGuard};

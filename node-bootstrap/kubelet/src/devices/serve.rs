@@ -5,7 +5,6 @@ use std::fs;
 use std::io;
 use std::os::unix::fs::{DirBuilderExt, FileTypeExt};
 use std::path::Path;
-use std::time::Duration;
 
 use hyper::body::Incoming;
 use hyper::server::conn::http2;

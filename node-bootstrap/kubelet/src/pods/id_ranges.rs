@@ -3,8 +3,8 @@
 //! The files are the only state, so a restarted agent cannot give a running pod's ids to another pod.
 
 use std::collections::BTreeSet;
-use std::fs::{self, File};
-use std::io::{self, Write};
+use std::fs;
+use std::io;
 use std::path::{Path, PathBuf};
 
 use parking_lot::Mutex;

@@ -93,7 +93,8 @@ impl Link {
     /// Points the neighbours' caches at this node, with a gratuitous ARP request or an unsolicited neighbour advertisement.
     pub(super) async fn notify_neighbours(&self, address: IpAddr) -> io::Result<()> {
         let IpAddr::V6(target) = address else {
-            return run("arping", &["-q", "-U", "-c", "2", "-I", &self.name, &address.to_string()], "").await.map(drop);
+            let arguments = ["-q", "-U", "-c", "2", "-I", &self.name, &address.to_string()];
+            return program::run("arping", &arguments, "", PROGRAM_TIMEOUT).await.map(drop).map_err(io::Error::other);
         };
         // RFC 4861, 4.4: type 136 with the override flag, the target, and option 2 with its link-layer address. The kernel adds the checksum.
         let mut message = [&[136, 0, 0, 0, 0x20, 0, 0, 0][..], &target.octets(), &[2, 1]].concat();

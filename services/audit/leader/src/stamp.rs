@@ -4,7 +4,7 @@
 //! Skipping sequences at every restart would keep receivers from finding holes. So each start creates a file that names its own inode and
 //! birth time, which no copy of files preserves. A snapshot of the volume does preserve them, and the operator then empties the file.
 
-use std::fs::{self, File, Metadata};
+use std::fs::{self, Metadata};
 use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;

@@ -58,7 +58,7 @@ impl Directory {
     }
 
     fn replace_key(&self, name: &str, new: &SealingKey, rewrap: Rewrap) -> Result<(), DirectoryError> {
-        let finish = || rewrap(self, &self.keys()?).and_then(|()| self.shred(&old(name)));
+        let finish = || rewrap(self, &self.keys()?).and_then(|()| self.shred_drafts(name)).and_then(|()| self.shred(&old(name)));
         if self.path(&old(name)).exists() {
             finish()?;
         }
