@@ -110,7 +110,7 @@ impl ClusterNetwork {
         }
     }
 
-    async fn ask(client: &Client) -> Result<Self, NetworkFactsError> {
+    pub(crate) async fn ask(client: &Client) -> Result<Self, NetworkFactsError> {
         let map: ConfigMap = client.api("", "v1", "configmaps", NAMESPACE).get(NAME).await?;
         Self::parse(&map)
     }

@@ -1,6 +1,6 @@
 //! The downloaded builds in `agent-builds/SHA256`, and the record of which one runs.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
