@@ -22,13 +22,11 @@ use crate::accounts::account_settings;
 use crate::accounts::stored_keys::{delete, of_user};
 use crate::auth::{Caller, NewKey, SCOPE_LABEL, Scope, lineage, settings_of};
 use crate::draw::Draw;
-use crate::hosts::{hosts_are_new, require_new_hosts};
 use crate::idempotency::Idempotency;
 use crate::pages::{Items, Page, Sent, page};
 use crate::problem::Problem;
 use crate::record;
 use crate::state::App;
-use crate::state::live::version_of;
 use crate::time_to_live;
 
 const WHAT: &str = "API key";
@@ -76,14 +74,8 @@ pub(crate) async fn make_limited(app: &App, caller: &Caller, limited: &LimitedKe
     let request = &limited.key;
     let asked = limited.max_cluster_ttl_seconds.map(|seconds| time_to_live::allowed(caller, "maxClusterTTLSeconds", seconds)).transpose()?;
     let max_cluster_ttl = asked.or(time_to_live::maximum(caller)).map(|ttl| ttl.as_secs());
-    if asked.is_some() {
-        time_to_live::require_hosts_expire(app).await?;
-    }
     let (settings, now) = (settings_of(app, caller.id()).await?.spec, app.clock.now());
     let (grant, lifetime) = plan(request, &settings)?;
-    if grant.is_some() || lifetime.is_some() {
-        require_new_hosts(app).await?;
-    }
     // A repeated request may draw a key that was just revoked, which the fleet would delete again.
     let key = loop {
         let key = if grant.is_some() { NewKey::with_role(caller.id(), draw) } else { NewKey::scoped(caller.id(), request.key.scope, draw) };
@@ -103,7 +95,9 @@ pub(crate) async fn make_limited(app: &App, caller: &Caller, limited: &LimitedKe
         Err(error) if error.is_already_exists() && draw.repeats() => {
             let stored: ApiKey = caller.api_keys().get(&key.id).await.map_err(problem)?;
             draw.still_repeatable(stored.metadata.creation_timestamp.as_ref().map(timestamp), now)?;
-            let rights = |key: &ApiKey| json!([key.spec.hash, key.spec.role, key.spec.clusters, key.spec.expires_at.is_some(), limited_key(key).max_cluster_ttl_seconds]);
+            let rights = |key: &ApiKey| {
+                json!([key.spec.hash, key.spec.role, key.spec.clusters, key.spec.expires_at.is_some(), limited_key(key).max_cluster_ttl_seconds])
+            };
             if rights(&stored) != rights(&wanted) || (draw.fingerprint().is_some() && stored.spec.description != wanted.spec.description) {
                 return Err(crate::idempotency::reused());
             }
@@ -135,10 +129,6 @@ fn limited_key(key: &ApiKey) -> LimitedKey {
 /// Revokes a key, unless it is the last way in for an owner.
 pub async fn remove(app: &App, caller: &Caller, id: &str) -> Result<(), Problem> {
     let key: ApiKey = caller.api_keys().get(id).await.map_err(|error| Problem::from_client(WHAT, id, &error))?;
-    let has_settings = version_of(&settings_of(app, caller.id()).await?) > 0;
-    if !has_settings && !hosts_are_new(app).await? {
-        return crate::accounts::last_key::revoke_unless_last(&caller.api_keys(), id).await.inspect(|()| record::access_changed());
-    }
     revoke_all(app, caller, &[key]).await
 }
 
@@ -160,7 +150,7 @@ pub(crate) async fn revoke_all(app: &App, caller: &Caller, keys: &[ApiKey]) -> R
         keys.iter().for_each(|key| settings.revoke(key.name(), app.clock.now()));
         Ok(())
     };
-    account_settings::write(app, caller, revoke).await?;
+    account_settings::update(app, caller, revoke).await?;
     record::difference("keys", &keys.iter().map(|key| key.name()).collect::<Vec<_>>(), &Value::Null);
     let is_logout = matches!(keys, [key] if key.is_login() && key.name() == caller.key().id);
     if !is_logout {

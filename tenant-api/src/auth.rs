@@ -1,7 +1,6 @@
 //! API keys: `whk_<id>_<43 base64url characters>`, kept as SHA-256 in `ApiKey` objects.
 //!
-//! A `whk_` key is an owner, and a `whs_` key an admin in the account's Kubernetes API. A `whr_` key has a role or is a login. Older builds refuse
-//! that prefix, so they cannot take it for an owner.
+//! A `whk_` key is an owner, and a `whs_` key an admin in the account's Kubernetes API. A `whr_` key has a role or is a login.
 //!
 //! An id begins with its tenant's id, so a key is found with one read and no index. A revoked key ends with its object: nothing is cached.
 
@@ -316,7 +315,7 @@ impl Caller {
 pub(crate) async fn settings_of(app: &App, account: &str) -> Result<AccountSettings, Problem> {
     let client = impersonate(app.system.clone(), account)?;
     match client.api(fleet::GROUP, fleet::VERSION, PLURAL, &fleet::tenant_namespace(account)).get(NAME).await {
-        // Hosts of an older build neither serve the kind nor grant this read.
+        // A login can name an account that does not exist, and so has no role binding.
         Err(error) if matches!(error.code(), 403 | 404) => Ok(AccountSettings::empty(account)),
         read => read.map_err(|error| Problem::from_client("account's settings", NAME, &error)),
     }

@@ -3,8 +3,7 @@
 //! A cluster's key bundle is a Secret of the system control plane, sealed with the operator's key. It is opened for the length of one request and
 //! never kept.
 //!
-//! A caller acts there with a cluster token, so that RBAC and the audit log see the key or person. While a host's build is too old for
-//! tokens, keys without a role act as this service.
+//! A caller acts there with a cluster token, so that RBAC and the audit log see the key or person.
 
 pub(crate) mod availability;
 pub(crate) mod reader;
@@ -30,7 +29,6 @@ use wheelhouse_runtime::trace_context;
 
 use crate::auth::{Caller, lineage};
 use crate::clusters;
-use crate::hosts::hosts_are_new;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -39,9 +37,6 @@ pub const ADMINS_GROUP: &str = "wheelhouse:cluster-admins";
 
 /// This service's own credential in a tenant's cluster lasts for one request; clocks may differ by some minutes.
 const OWN_LIFE: Duration = Duration::from_secs(600);
-
-/// How long the hosts are taken to be new, so that a console page does not list them again and again.
-const HOSTS_CHECK_LIFE: Duration = Duration::from_secs(10);
 
 /// The name of the Secret that holds a cluster's sealed bundle; its data key is `bundle`.
 pub fn bundle_secret(cluster: &Cluster) -> String {
@@ -76,29 +71,19 @@ pub fn client(app: &App, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Cl
 }
 
 /// A client of the tenant's cluster, as the caller.
-pub(crate) async fn client_as(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Client, Problem> {
+pub(crate) fn client_as(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Client, Problem> {
     refuse_suspended(cluster)?;
-    Ok(Connection::as_caller(app, caller, cluster, bundle).await?.into_client())
+    Ok(Connection::as_caller(app, caller, cluster, bundle)?.into_client())
 }
 
 /// A client of the caller's cluster of that name, as the caller.
 pub async fn open(app: &App, caller: &Caller, name: &str) -> Result<Client, Problem> {
     let cluster = clusters::find(caller, name).await?;
-    client_as(app, caller, &cluster, &bundle(app, &cluster).await?).await
+    client_as(app, caller, &cluster, &bundle(app, &cluster).await?)
 }
 
 pub(crate) fn refuse_suspended(cluster: &Cluster) -> Result<(), Problem> {
     if cluster.spec.suspended && !cluster.is_ready() { availability::refuse_lasting_state(cluster) } else { Ok(()) }
-}
-
-async fn hosts_take_tokens(app: &App) -> Result<bool, Problem> {
-    let (now, checked_at) = (app.clock.now(), *app.tokens_checked_at.lock());
-    if checked_at.is_some_and(|at| now.since(at) < HOSTS_CHECK_LIFE) {
-        return Ok(true);
-    }
-    let are_new = hosts_are_new(app).await?;
-    *app.tokens_checked_at.lock() = are_new.then_some(now);
-    Ok(are_new)
 }
 
 /// A connection to a cluster, with its credential.
@@ -110,21 +95,12 @@ pub(crate) struct Connection {
 
 impl Connection {
     /// Fails with 403 if the cluster does not allow the caller's address. A cluster that has no role bindings yet answers 409.
-    pub async fn as_caller(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Self, Problem> {
+    pub fn as_caller(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Self, Problem> {
         caller.check_address(cluster)?;
-        let connection = if caller.has_role_key() || hosts_take_tokens(app).await? {
-            Self::with_token(app, caller, cluster, bundle)?
-        } else {
-            Self::as_service(app, cluster, bundle, "")?
-        };
-        Ok(Self { transport: starting::guard(cluster, connection.transport), authorization: connection.authorization })
-    }
-
-    fn with_token(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Self, Problem> {
         let (token, _) = seal_token(caller, cluster, bundle, app.clock.now())?;
         let mut authorization = HeaderValue::from_str(&format!("Bearer {token}")).expect("a token is base64url");
         authorization.set_sensitive(true);
-        Ok(Self { transport: transport(app, cluster, bundle, "", None)?, authorization: Some(authorization) })
+        Ok(Self { transport: starting::guard(cluster, transport(app, cluster, bundle, "", None)?), authorization: Some(authorization) })
     }
 
     /// `prefix` goes before the cluster's server name: `r2.` selects replica 2.

@@ -75,12 +75,12 @@ pub async fn make(app: &App, caller: &Caller, request: Create, idempotency: &Ide
 }
 
 pub(crate) async fn make_empty(app: &App, caller: &Caller, request: Create, extras: Extras, idempotency: &Idempotency) -> Result<Cluster, Problem> {
-    versions::require_for_new_cluster(app, request.version.as_deref()).await?;
+    versions::require_for_new_cluster(app, request.version.as_deref())?;
     record::about_cluster(&request.name);
-    let mut spec = cluster_settings::checked(app, caller, &request.name, &extras.settings).await?;
-    issuer::add_to_new(app, &mut spec, extras.public_issuer).await?;
+    let mut spec = cluster_settings::checked(app, caller, &request.name, &extras.settings)?;
+    issuer::add_to_new(app, &mut spec, extras.public_issuer)?;
     if let Some(list) = extras.allowed_addresses.filter(|list| !list.is_empty()) {
-        allowed_addresses::check_first(app, &list).await?;
+        allowed_addresses::check_first(&list)?;
         spec["allowedAddresses"] = list.into();
     }
     let version = request.version.as_deref().map(parse::version);
@@ -236,11 +236,11 @@ pub(crate) async fn apply_patch(app: &App, caller: &Caller, name: &str, mut patc
     let mut spec = json!(patch);
     if let Some(enable) = public_issuer {
         let cluster = find(caller, name).await?;
-        spec["publicIssuer"] = issuer::base(app, enable, cluster.public_issuer()).await?.into();
+        spec["publicIssuer"] = issuer::base(app, enable, cluster.public_issuer())?.into();
     }
     if let Some(list) = &patch.allowed_addresses {
         let cluster = find(caller, name).await?;
-        allowed_addresses::check(app, caller, name, list).await?;
+        allowed_addresses::check(caller, name, list)?;
         if !force {
             allowed_addresses::require_nodes_pass(app, caller, &cluster, list).await?;
         }
@@ -290,7 +290,12 @@ pub async fn patch(app: State<App>, caller: Caller, name: Path<String>, sent: Se
 }
 
 /// `PATCH /v1/clusters/{name}`
-pub(crate) async fn patch_shown(app: State<App>, caller: Caller, name: Path<String>, sent: Sent<ClusterPatch>) -> Result<Json<ShownCluster>, Problem> {
+pub(crate) async fn patch_shown(
+    app: State<App>,
+    caller: Caller,
+    name: Path<String>,
+    sent: Sent<ClusterPatch>,
+) -> Result<Json<ShownCluster>, Problem> {
     Ok(Json(shown(&app, &apply_patch(&app, &caller, &name, sent.read()?).await?)))
 }
 

@@ -48,7 +48,7 @@ pub async fn make(app: &App, caller: &Caller, name: &str, request: &Create, draw
         secret["stringData"]["ca"] = bundle.authority().map_err(|_| Problem::internal("failed to parse the cluster's CA"))?.hash().into();
     }
     // The Secret first: a certificate without one is refused, so a break in between leaves nothing that works.
-    let tenant_cluster = client_as(app, caller, &cluster, &bundle).await?;
+    let tenant_cluster = client_as(app, caller, &cluster, &bundle)?;
     let stored = KUBECONFIGS.create(&tenant_cluster, &id, &secret, draw, now).await?;
     record::created(&id);
     record::access_changed();

@@ -27,7 +27,6 @@ pub mod console;
 pub mod credentials;
 pub mod draw;
 mod host_routes;
-mod hosts;
 pub mod idempotency;
 pub mod kubeconfigs;
 mod kubernetes;

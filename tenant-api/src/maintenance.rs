@@ -5,8 +5,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use wheelhouse_base::{Timestamp, rfc3339};
 use wheelhouse_client::ListOptions;
 use wheelhouse_kinds::fleet::cluster::settings::table::MAINTENANCE_WINDOW;
-use wheelhouse_kinds::fleet::cluster::upgrade;
-use wheelhouse_kinds::fleet::{Cluster, Host, NodeGroup, Notification, SYSTEM_NAMESPACE, notification};
+use wheelhouse_kinds::fleet::{self, Cluster, Host, NodeGroup, Notification, SYSTEM_NAMESPACE, notification};
 use wheelhouse_tenant_types::agent_offer::{self, Offer};
 use wheelhouse_tenant_types::maintenance_plan::{self as plan, OldMachines, RUN, Run, UPGRADE_DUE};
 use wheelhouse_tenant_types::{Maintenance, MaintenanceTask, TaskName, TaskState};
@@ -16,6 +15,7 @@ use crate::clusters::OnCluster;
 use crate::nodes::agents;
 use crate::problem::Problem;
 use crate::state::App;
+use crate::versions;
 
 /// What a task would do, or why it would do nothing.
 type Preview = Result<String, String>;
@@ -38,14 +38,13 @@ pub async fn read(app: &App, caller: &Caller, cluster: &Cluster) -> Result<Maint
         next => next,
     };
     if let Some(mut run) = next {
-        let hosts = crate::hosts::list(app, "list of hosts").await?.unwrap_or_default();
         // Always later than now, which tells the plans that this is a preview.
         let at = Timestamp::from_secs(run.starts.max(now.as_secs() + 1));
         for name in plan::chosen(cluster) {
             let preview = match (plan::obstacle(cluster, at), name) {
                 (Some(obstacle), _) => Err(obstacle),
-                (None, TaskName::Agents) => preview_agents(app, caller, cluster, &hosts, at).await?,
-                (None, TaskName::Version) => preview_version(caller, cluster, &hosts, [now, at]).await?,
+                (None, TaskName::Agents) => preview_agents(app, caller, cluster, at).await?,
+                (None, TaskName::Version) => preview_version(caller, cluster, [now, at]).await?,
                 (None, _) => preview_machines(caller, cluster, run.opens).await?,
             };
             let state = if preview.is_ok() { TaskState::Planned } else { TaskState::Skipped };
@@ -57,8 +56,10 @@ pub async fn read(app: &App, caller: &Caller, cluster: &Cluster) -> Result<Maint
     Ok(shown)
 }
 
-async fn preview_agents(app: &App, caller: &Caller, cluster: &Cluster, hosts: &[Host], at: Timestamp) -> Result<Preview, Problem> {
-    let Some(builds) = agent_offer::common(hosts) else { return Ok(Err(plan::OFFER_UNKNOWN.to_owned())) };
+async fn preview_agents(app: &App, caller: &Caller, cluster: &Cluster, at: Timestamp) -> Result<Preview, Problem> {
+    let hosts = app.system.api(fleet::GROUP, fleet::VERSION, "hosts", "").items(&ListOptions::default()).await;
+    let hosts: Vec<Host> = hosts.map_err(|error| Problem::from_client("list of hosts", "", &error))?;
+    let Some(builds) = agent_offer::common(&hosts) else { return Ok(Err(plan::OFFER_UNKNOWN.to_owned())) };
     let stored = app.system.api("", "v1", "configmaps", SYSTEM_NAMESPACE).find::<ConfigMap>(agent_offer::NAME).await;
     let offer = Offer::read(stored.map_err(|error| Problem::from_client("offer of agents", "", &error))?.as_ref()).following(builds, app.clock.now());
     if let Some(obstacle) = offer.obstacle(at) {
@@ -70,11 +71,11 @@ async fn preview_agents(app: &App, caller: &Caller, cluster: &Cluster, hosts: &[
     })
 }
 
-async fn preview_version(caller: &Caller, cluster: &Cluster, hosts: &[Host], times: [Timestamp; 2]) -> Result<Preview, Problem> {
+async fn preview_version(caller: &Caller, cluster: &Cluster, times: [Timestamp; 2]) -> Result<Preview, Problem> {
     let name = format!("{}.{}", UPGRADE_DUE.to_ascii_lowercase(), cluster.name());
     let notice = caller.objects(notification::PLURAL).find::<Notification>(&name).await;
     let notice = notice.map_err(|error| Problem::from_client("notification", &name, &error))?;
-    Ok(plan::version(cluster, notice.as_ref(), &upgrade::offered(hosts), "", times).map(|order| plan::describe_upgrade(&order)))
+    Ok(plan::version(cluster, notice.as_ref(), &versions::offered(), "", times).map(|order| plan::describe_upgrade(&order)))
 }
 
 async fn preview_machines(caller: &Caller, cluster: &Cluster, opens: i64) -> Result<Preview, Problem> {

@@ -40,7 +40,7 @@ pub async fn make(app: &App, caller: &Caller, name: &str, request: &Create, draw
     let expires = time_text(now.plus(ttl));
     let mut object = made.secret(&expires, &request.description);
     lineage::record(&mut object, caller);
-    let tenant_cluster = client_as(app, caller, &cluster, &bundle).await?;
+    let tenant_cluster = client_as(app, caller, &cluster, &bundle)?;
     let stored = NODE_TOKENS.create(&tenant_cluster, &made.id, &object, draw, now).await?;
     crate::record::created(&made.id);
     let authority = bundle.authority().map_err(|_| Problem::internal("failed to parse the cluster's CA"))?;

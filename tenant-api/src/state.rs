@@ -8,8 +8,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use aws_lc_rs::hmac;
-use parking_lot::Mutex;
-use wheelhouse_base::{Clock, SystemClock, Timestamp};
+use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_client::{Api, Client};
 use wheelhouse_kinds::fleet;
 use wheelhouse_pki::SealingKey;
@@ -64,8 +63,6 @@ pub struct Parts {
     pub(crate) audit_searches: Permits,
     pub(crate) account_log: Arc<Sender>,
     pub(crate) metrics: Metrics,
-    /// When all hosts were last found to take cluster tokens.
-    pub(crate) tokens_checked_at: Mutex<Option<Timestamp>>,
     pub clock: Arc<dyn Clock>,
     /// What the console's viewers see change.
     pub live: Arc<Live>,
@@ -92,7 +89,6 @@ impl App {
             account_log: Sender::new(system.clone(), &metrics),
             metrics,
             audit_searches: Permits::default(),
-            tokens_checked_at: Mutex::default(),
             live: Arc::default(),
             session_key: operator_key.derive("console sessions"),
             form_key: hmac::Key::new(hmac::HMAC_SHA256, operator_key.derive("console forms").as_bytes()),

@@ -2,16 +2,12 @@
 
 use std::time::Duration;
 
-use serde_json::json;
 use wheelhouse_kinds::fleet::annotations::MAX_CLUSTER_TTL;
-use wheelhouse_kinds::fleet::cluster::settings::table::EXPIRES_AT;
 use wheelhouse_kinds::fleet::cluster::settings::{Setting, SettingType};
 use wheelhouse_kinds::fleet::cluster::unattended::TIME_TO_LIVE;
 
 use crate::auth::Caller;
-use crate::hosts::require_settings;
 use crate::problem::Problem;
-use crate::state::App;
 
 /// The longest time to live that the caller's key may give, if it must give one.
 pub fn maximum(caller: &Caller) -> Option<Duration> {
@@ -26,12 +22,6 @@ pub fn allowed(caller: &Caller, field: &str, seconds: u64) -> Result<Duration, P
         Some(most) if ttl > most => Err(Problem::invalid(field, format!("must be at most {}, the maximum of this key", text(most)))),
         _ => Ok(ttl),
     }
-}
-
-/// Fails with 409 if a host's build would let a cluster outlive its time.
-pub async fn require_hosts_expire(app: &App) -> Result<(), Problem> {
-    let Setting { name, example, .. } = EXPIRES_AT.setting;
-    require_settings(app, &json!({name: example})).await
 }
 
 /// Such as `1h30m`.

@@ -5,7 +5,6 @@ pub(crate) mod old_provider;
 use axum::Json;
 use axum::extract::State;
 use axum::http::HeaderMap;
-use wheelhouse_kinds::fleet::cluster::upgrade::{self, Refusal};
 use wheelhouse_schema::Minor;
 pub(crate) use wheelhouse_tenant_types::releases::describe;
 use wheelhouse_tenant_types::{Version, VersionState, Versions, parse};
@@ -16,20 +15,20 @@ use crate::state::App;
 
 /// `GET /v1/versions`
 pub async fn list(State(app): State<App>, _: Caller, headers: HeaderMap) -> Result<Json<Versions>, Problem> {
-    let mut items = described(&app).await?;
+    let mut items = described(&app);
     // A configuration that takes the first or the last of the list must not get another one.
     items.retain(|item| !old_provider::is_caller(&headers) || item.version == Minor::UNRECORDED.name());
     Ok(Json(Versions { items, default: Minor::FOR_NEW_CLUSTERS.to_string() }))
 }
 
 /// The offered versions, oldest first.
-pub(crate) async fn described(app: &App) -> Result<Vec<Version>, Problem> {
-    Ok(offered(app).await?.into_iter().map(|minor| describe(minor, app.today())).collect())
+pub(crate) fn described(app: &App) -> Vec<Version> {
+    offered().into_iter().map(|minor| describe(minor, app.today())).collect()
 }
 
-/// The minors that all hosts serve.
-pub(crate) async fn offered(app: &App) -> Result<Vec<Minor>, Problem> {
-    Ok(crate::hosts::list(app, "list of versions").await?.map_or_else(|| vec![Minor::UNRECORDED], |hosts| upgrade::offered(&hosts)))
+/// The minors that a cluster may have.
+pub(crate) fn offered() -> Vec<Minor> {
+    Minor::all().collect()
 }
 
 /// Parses the version in the request's `field`. The `v` is optional.
@@ -38,7 +37,7 @@ pub(crate) fn minor(field: &str, text: &str) -> Result<Minor, Problem> {
 }
 
 /// Fails with 422 unless a new cluster may have the version. An empty one stands for the default.
-pub(crate) async fn require_for_new_cluster(app: &App, version: Option<&str>) -> Result<(), Problem> {
+pub(crate) fn require_for_new_cluster(app: &App, version: Option<&str>) -> Result<(), Problem> {
     let Some(version) = version.filter(|version| !parse::trim(version).is_empty()) else { return Ok(()) };
     let described = describe(minor("version", version)?, app.today());
     if described.state == VersionState::Expired {
@@ -46,16 +45,7 @@ pub(crate) async fn require_for_new_cluster(app: &App, version: Option<&str>) ->
             format!("Kubernetes {} expired on {} and takes no new clusters; choose a newer version", described.version, described.expires_on);
         return Err(Problem::invalid("version", message));
     }
-    require_offered(app, version).await
-}
-
-/// Fails with 422 unless all hosts serve the version. Enough for a cluster that continues another one, whose version may have expired.
-pub(crate) async fn require_offered(app: &App, version: &str) -> Result<(), Problem> {
-    let minor = minor("version", version)?;
-    if minor == Minor::UNRECORDED || offered(app).await?.contains(&minor) {
-        return Ok(());
-    }
-    Err(Problem::invalid("version", Refusal::NotOffered(minor).to_string()))
+    Ok(())
 }
 
 #[cfg(test)]

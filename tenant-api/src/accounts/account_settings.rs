@@ -13,7 +13,6 @@ use wheelhouse_kinds::fleet::{AccountSettings, Role};
 use crate::accounts::last_owner;
 use crate::auth::{Caller, settings_of};
 use crate::draw::{random_bytes, sha256};
-use crate::hosts::require_new_hosts;
 use crate::problem::Problem;
 use crate::record;
 use crate::state::App;
@@ -24,24 +23,17 @@ const WHAT: &str = "account's settings";
 /// One process writes an account's settings one request at a time, so conflicts come only from other processes and the fleet.
 const ATTEMPTS: usize = 16;
 
-/// Changes the caller's settings. `change` runs again after a conflict. Fails with 409 while a host is of an older build, or if the change
-/// would lock out the last owner.
-pub(crate) async fn update<T>(app: &App, caller: &Caller, change: impl FnMut(&mut AccountSettingsSpec) -> Result<T, Problem>) -> Result<T, Problem> {
-    require_new_hosts(app).await?;
-    write(app, caller, change).await
-}
-
-/// [`update`] whatever the hosts' builds are.
-pub(crate) async fn write<T>(
+/// Changes the caller's settings. `change` runs again after a conflict. Fails with 409 if the change would lock out the last owner.
+pub(crate) async fn update<T>(
     app: &App,
     caller: &Caller,
     mut change: impl FnMut(&mut AccountSettingsSpec) -> Result<T, Problem>,
 ) -> Result<T, Problem> {
-    write_object(app, caller, |settings| change(&mut settings.spec)).await
+    update_object(app, caller, |settings| change(&mut settings.spec)).await
 }
 
-/// [`write()`] for a change that may include annotations.
-pub(crate) async fn write_object<T>(
+/// [`update`] for a change that may include annotations.
+pub(crate) async fn update_object<T>(
     app: &App,
     caller: &Caller,
     mut change: impl FnMut(&mut AccountSettings) -> Result<T, Problem>,

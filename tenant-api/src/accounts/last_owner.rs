@@ -10,7 +10,7 @@ use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, Member};
 use wheelhouse_kinds::fleet::api_key::{ROLE_SCOPE, SCOPE_LABEL};
 use wheelhouse_kinds::fleet::{ApiKey, Role};
 
-use super::{last_key, stored_keys};
+use super::stored_keys;
 use crate::auth::Caller;
 use crate::problem::Problem;
 
@@ -45,7 +45,10 @@ pub(crate) async fn check(caller: &Caller, before: &AccountSettingsSpec, after: 
         return Err(Problem::new(StatusCode::CONFLICT, "last-owner", "This is the last owner", detail));
     }
     if !removes_owner {
-        return Err(last_key::refusal());
+        let detail = "cannot revoke the account's last API key that is an owner's and does not expire; create another one first with \
+                      `wheelhouse api-key create`, after `wheelhouse account settings --max-credential-days 0` if that limit is set, \
+                      or log in as an owner";
+        return Err(Problem::new(StatusCode::CONFLICT, "last-api-key", "This is the last API key", detail));
     }
     let detail = "cannot remove the account's last owner; first let another owner log in, or create an owner's API key that does not expire";
     Err(Problem::new(StatusCode::CONFLICT, "last-owner", "This is the last owner", detail))

@@ -50,9 +50,7 @@ pub async fn change_settings(app: &App, caller: &Caller, patch: &AccountSettings
     let ttl = patch.default_cluster_ttl_seconds.map(|seconds| Some(seconds).filter(|seconds| *seconds > 0));
     if let Some(seconds) = ttl.flatten() {
         time_to_live::allowed(caller, "defaultClusterTTLSeconds", seconds)?;
-        time_to_live::require_hosts_expire(app).await?;
     }
-    crate::hosts::require_new_hosts(app).await?;
     let change = |settings: &mut fleet::AccountSettings| {
         if let Some(days) = patch.patch.max_credential_days {
             settings.spec.max_credential_days = Some(days).filter(|days| *days > 0);
@@ -60,7 +58,7 @@ pub async fn change_settings(app: &App, caller: &Caller, patch: &AccountSettings
         ttl.into_iter().for_each(|seconds| DEFAULT_CLUSTER_TTL.set(&mut settings.metadata, seconds.as_ref()));
         Ok(())
     };
-    account_settings::write_object(app, caller, change).await
+    account_settings::update_object(app, caller, change).await
 }
 
 /// `POST /v1/members`

@@ -4,7 +4,6 @@
 
 pub mod account_settings;
 pub mod identity_providers;
-pub mod last_key;
 pub mod last_owner;
 pub mod members;
 pub mod monthly_usage;

@@ -4,13 +4,11 @@
 
 use axum::Json;
 use axum::extract::{Query, State};
-use wheelhouse_kinds::fleet::host::all_know_visibility;
 use wheelhouse_kinds::fleet::meter::{MeterSpec, PLURAL};
 use wheelhouse_kinds::fleet::{GROUP, Meter, SYSTEM_NAMESPACE, VERSION};
 use wheelhouse_tenant_types::{MonthQuery, MonthlyUsage};
 
 use crate::auth::Caller;
-use crate::hosts::require_hosts;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -21,19 +19,9 @@ pub async fn get(State(app): State<App>, caller: Caller, Query(query): Query<Mon
 pub async fn read(app: &App, caller: &Caller, query: &MonthQuery) -> Result<MonthlyUsage, Problem> {
     let now = app.clock.now();
     let month = query.month(now).map_err(|message| Problem::invalid("month", message))?;
-    let mut spec = match app.system.api(GROUP, VERSION, PLURAL, SYSTEM_NAMESPACE).get::<Meter>(&Meter::object_name(caller.id(), month)).await {
-        Ok(meter) => meter.spec,
-        Err(error) => {
-            // An older host neither serves the kind nor grants this read, which must not pass for a month without usage.
-            if matches!(error.code(), 403 | 404) {
-                require_hosts(app, all_know_visibility).await?;
-            }
-            if !error.is_not_found() {
-                return Err(Problem::from_client("usage", &month.to_string(), &error));
-            }
-            MeterSpec { tenant: caller.id().to_owned(), month, ..MeterSpec::default() }
-        }
-    };
+    let meter = app.system.api(GROUP, VERSION, PLURAL, SYSTEM_NAMESPACE).find::<Meter>(&Meter::object_name(caller.id(), month)).await;
+    let meter = meter.map_err(|error| Problem::from_client("usage", &month.to_string(), &error))?;
+    let mut spec = meter.map_or_else(|| MeterSpec { tenant: caller.id().to_owned(), month, ..MeterSpec::default() }, |meter| meter.spec);
     spec.display_name.clone_from(&caller.tenant.spec.display_name);
     spec.email.clone_from(&caller.tenant.spec.email);
     Ok(MonthlyUsage::of(spec, now))

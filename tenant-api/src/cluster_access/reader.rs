@@ -37,7 +37,7 @@ impl ClusterReader {
     /// Connects to any ready replica as the caller. Fails at once if the cluster is not ready.
     pub async fn open(app: &App, caller: &Caller, cluster: &Cluster) -> Result<Self, Problem> {
         require_ready(cluster)?;
-        Ok(Self::new(app, cluster, Connection::as_caller(app, caller, cluster, &bundle(app, cluster).await?).await?))
+        Ok(Self::new(app, cluster, Connection::as_caller(app, caller, cluster, &bundle(app, cluster).await?)?))
     }
 
     /// Connects as this service, to any replica. It is for the service's own routes, which RBAC does not open to viewers.

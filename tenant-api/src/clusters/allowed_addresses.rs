@@ -11,7 +11,6 @@ use wheelhouse_kinds::fleet::{Cluster, NodeGroup, Role};
 use crate::auth::Caller;
 use crate::cluster_access::bundle;
 use crate::cluster_access::reader::ClusterReader;
-use crate::hosts::require_new_hosts;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -22,20 +21,20 @@ const SOURCES_PATH: &str = "/wheelhouse/node-addresses";
 const NAMED: usize = 5;
 
 /// Checks a change of the list that the cluster `name` has or inherits.
-pub(crate) async fn check(app: &App, caller: &Caller, name: &str, list: &[String]) -> Result<(), Problem> {
+pub(crate) fn check(caller: &Caller, name: &str, list: &[String]) -> Result<(), Problem> {
     caller.require(Role::Owner, name)?;
-    check_first(app, list).await
+    check_first(list)
 }
 
 /// Checks the list of a new cluster that would otherwise be open. Every creator may set that.
-pub(crate) async fn check_first(app: &App, list: &[String]) -> Result<(), Problem> {
+pub(crate) fn check_first(list: &[String]) -> Result<(), Problem> {
     if list.len() > MAX_ALLOWED_ADDRESSES {
         return Err(Problem::invalid("allowedAddresses", format!("must have at most {MAX_ALLOWED_ADDRESSES} entries")));
     }
     for entry in list {
         address_range(entry).map_err(|rule| Problem::invalid("allowedAddresses", format!("{entry:?} {rule}")))?;
     }
-    if list.is_empty() { Ok(()) } else { require_new_hosts(app).await }
+    Ok(())
 }
 
 /// Fails with 409 if `list` would refuse a node that is connected now.

@@ -10,7 +10,6 @@ use wheelhouse_tenant_types::SettingValues;
 
 use crate::auth::Caller;
 use crate::clusters::{OnCluster, expiry, find, patch_spec};
-use crate::hosts::require_settings;
 use crate::pages::Sent;
 use crate::problem::Problem;
 use crate::state::App;
@@ -35,11 +34,11 @@ pub async fn change(app: &App, caller: &Caller, cluster: &str, changes: SettingV
     if changes.values.is_empty() {
         return find(caller, cluster).await;
     }
-    patch_spec(caller, cluster, checked(app, caller, cluster, &changes).await?).await
+    patch_spec(caller, cluster, checked(app, caller, cluster, &changes)?).await
 }
 
-/// Checks the role, the value and the hosts' support of each setting, for an existing cluster or a new one. Returns the fields to store.
-pub async fn checked(app: &App, caller: &Caller, cluster: &str, changes: &SettingValues) -> Result<Value, Problem> {
+/// Checks the role and the value of each setting, for an existing cluster or a new one. Returns the fields to store.
+pub fn checked(app: &App, caller: &Caller, cluster: &str, changes: &SettingValues) -> Result<Value, Problem> {
     let mut fields = json!({});
     for (name, value) in &changes.values {
         let setting = Setting::public(name).map_err(|rule| Problem::invalid(name, rule))?;
@@ -47,7 +46,7 @@ pub async fn checked(app: &App, caller: &Caller, cluster: &str, changes: &Settin
         fields[name] = if value.is_null() { setting.default_value() } else { setting.accept(value).map_err(|rule| Problem::invalid(name, rule))? };
     }
     fields.get(EXPIRES_AT.setting.name).map_or(Ok(()), |value| expiry::check(app, caller, value))?;
-    require_settings(app, &fields).await.map(|()| fields)
+    Ok(fields)
 }
 
 /// Notes the settings of a new cluster in the audit log, as if they had been set afterwards.

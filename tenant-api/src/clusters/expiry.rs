@@ -15,7 +15,7 @@ use crate::auth::{Caller, settings_of};
 use crate::pages::Sent;
 use crate::problem::Problem;
 use crate::state::App;
-use crate::time_to_live::{allowed, maximum, require_hosts_expire, text};
+use crate::time_to_live::{allowed, maximum, text};
 
 const NAME: &str = EXPIRES_AT.setting.name;
 
@@ -29,7 +29,6 @@ pub async fn extend(app: &App, caller: &Caller, cluster: &Cluster, seconds: u64)
     caller.require(Role::Admin, cluster.name())?;
     require_not_deleting(cluster)?;
     let fields = json!({NAME: after(app, allowed(caller, "ttlSeconds", seconds)?)});
-    require_hosts_expire(app).await?;
     patch_spec(caller, cluster.name(), fields).await
 }
 
@@ -73,18 +72,17 @@ pub async fn add_to_new(app: &App, caller: &Caller, fields: &mut Value, asked: O
             default.map(Duration::from_secs).into_iter().chain(maximum(caller)).min()
         }
     };
-    set(app, fields, ttl).await
+    set(app, fields, ttl)
 }
 
 /// Like [`add_to_new`] for an undeleted or imported cluster. The account's default is not meant for those.
-pub async fn add_maximum(app: &App, caller: &Caller, fields: &mut Value) -> Result<(), Problem> {
-    set(app, fields, maximum(caller)).await
+pub fn add_maximum(app: &App, caller: &Caller, fields: &mut Value) -> Result<(), Problem> {
+    set(app, fields, maximum(caller))
 }
 
-async fn set(app: &App, fields: &mut Value, ttl: Option<Duration>) -> Result<(), Problem> {
+fn set(app: &App, fields: &mut Value, ttl: Option<Duration>) -> Result<(), Problem> {
     if let Some(ttl) = ttl {
         fields[NAME] = after(app, ttl);
-        require_hosts_expire(app).await?;
     }
     let expires = !fields[NAME].is_null() && fields[NAME] != EXPIRES_AT.setting.default_value();
     if expires && fields[DELETION_PROTECTION.setting.name] == true {

@@ -44,7 +44,7 @@ pub async fn create(State(app): State<App>, caller: Caller, sent: Sent<NewImport
     caller.require(if request.keys.is_some() { Role::Owner } else { Role::Admin }, &request.name)?;
     // The hash leaves the version out, so that a client that sends one can repeat the import of a client that did not.
     let version = request.version.take().as_deref().map(parse::version).unwrap_or_default();
-    versions::require_for_new_cluster(&app, Some(&version)).await?;
+    versions::require_for_new_cluster(&app, Some(&version))?;
     crate::clusters::issuer::check_imported(&app, request.issuer.as_deref().unwrap_or_default())?;
     let hash = sha256(&json!(NewImportRequest::new(request.clone(), ipv6_cidrs.clone())).to_string());
     // Zero values get the defaults of a Cluster.
@@ -64,8 +64,8 @@ pub async fn create(State(app): State<App>, caller: Caller, sent: Sent<NewImport
         annotations::IMPORTED_KEYS.set(&mut object, seal(&app, &caller, &request.name, keys).await?.as_str());
     }
     let settings = ipv6_cidrs.map(|ranges| (IPV6_CIDRS.setting.name, json!(ranges))).into_iter().collect();
-    let mut fields = clusters::cluster_settings::checked(&app, &caller, &request.name, &settings).await?;
-    clusters::expiry::add_maximum(&app, &caller, &mut fields).await?;
+    let mut fields = clusters::cluster_settings::checked(&app, &caller, &request.name, &settings)?;
+    clusters::expiry::add_maximum(&app, &caller, &mut fields)?;
     wheelhouse_meta::patch::merge_value(&mut object, fleet::cluster::settings::merge_patch(&fields));
     clusters::sign(&caller, &fields, &mut object);
     crate::record::about_cluster(&request.name);

@@ -99,7 +99,7 @@ pub struct Checked {
 pub async fn check(app: &App, caller: &Caller, cluster: &Cluster, way: Way, request: &UpgradeRequest, id: String) -> Result<Checked, Problem> {
     let to = request.to.as_deref().map(|to| versions::minor("to", to)).transpose()?;
     let wish = Wish { id, way, to, force: request.force };
-    let offered = versions::offered(app).await?;
+    let offered = versions::offered();
     let order = wish.decide(cluster, &offered, app.clock.now())?;
     if let Some(order) = &order {
         let command = if way == Way::Upgrade { "upgrade" } else { "rollback" };

@@ -85,7 +85,7 @@ pub type History = BTreeMap<i64, Sample>;
 struct Report {
     stored: History,
     pending: History,
-    /// Absent from an older host, and while the ring is empty.
+    /// Absent while the ring is empty.
     #[serde(default)]
     api: ApiReport,
 }

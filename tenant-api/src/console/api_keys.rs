@@ -49,7 +49,7 @@ impl NewKey {
     fn request(&self) -> Result<RoleKeyRequest, Problem> {
         Ok(RoleKeyRequest {
             key: Create { description: self.description.trim().to_owned(), scope: Scope::Account },
-            // An owner is the default, and a key with only defaults also works with hosts of an older build.
+            // An owner is the default, and only a request with all defaults gets a `whk_` key.
             role: Some(grant::role(self.role())?).filter(|role| *role != Role::Owner),
             clusters: grant::patterns(&self.clusters),
             ttl_seconds: (!self.ttl.is_empty()).then(|| self.ttl.parse().unwrap_or(0)),

@@ -83,7 +83,7 @@ pub async fn page(session: Session, Path(name): Path<String>, Query(after): Quer
 
 pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Fields>) -> Result<Response, Problem> {
     let page = ClusterPage::find(&form.holder, &name).await?;
-    let saved = async { audit_policy::set(&form.holder.app, &form.holder.caller, &page.stored, form.fields.request()?).await };
+    let saved = async { audit_policy::set(&form.holder.caller, &page.stored, form.fields.request()?).await };
     Ok(match saved.await {
         Ok(_) => Redirect::to(&format!("/clusters/{}/audit-policy?done=access-changed", page.cluster.name)).into_response(),
         Err(problem) => shown(&page, &form.fields, None, Some(&problem)),

@@ -217,7 +217,7 @@ async fn begin_session(app: &App, account: &str, login: Login, next: &str) -> Re
     // The key is of no use once the session's cookie has expired.
     let login = Login { lifetime: login.lifetime.min(session::LIFE), ..login };
     let made = log_in(app, account, &login, &mut Draw::fresh()).await?;
-    let cookies = session::begin(app, &Caller::of(app, &made.key.key_id()).await?)?.map(|cookie| (SET_COOKIE, cookie));
+    let cookies = session::begin(app, Caller::of(app, &made.key.key_id()).await?.key().clone())?.map(|cookie| (SET_COOKIE, cookie));
     Ok((AppendHeaders(cookies), Redirect::to(next)).into_response())
 }
 

@@ -98,7 +98,7 @@ impl NewCluster {
 }
 
 async fn shown(session: &Session, fields: &NewCluster, problem: Option<&Problem>) -> Result<Response, Problem> {
-    let offered = versions::described(&session.app).await?;
+    let offered = versions::described(&session.app);
     let account = session.account();
     Ok(account.page("Create a cluster", "/clusters", problem, view(&account.token, &offered, fields, problem)))
 }

@@ -34,7 +34,7 @@ pub const LIFE: Duration = Duration::from_secs(12 * 3600);
 const ID_BYTES: usize = 16;
 
 const SEAL_CONTEXT: &str = "console session";
-/// For `whr_` keys. An older build would take any session that it can open for an owner's.
+/// Release 0.5.0 seals the sessions of `whr_` keys with this.
 const ROLE_SEAL_CONTEXT: &str = "console session with a role";
 
 /// What a session or a visit is told apart by. Forms belong to one.
@@ -108,19 +108,10 @@ fn new_id() -> Id {
 }
 
 /// `Set-Cookie` headers that begin a session under a new id and end the visit.
-pub fn begin(app: &App, caller: &Caller) -> Result<[HeaderValue; 2], Problem> {
-    seal(app, caller.key().clone(), if caller.has_role_key() { ROLE_SEAL_CONTEXT } else { SEAL_CONTEXT })
-}
-
-/// [`begin`] with the `whk_` key of an account that was just created.
-pub fn begin_with_first_key(app: &App, key: KeyId) -> Result<[HeaderValue; 2], Problem> {
-    seal(app, key, SEAL_CONTEXT)
-}
-
-fn seal(app: &App, key: KeyId, context: &str) -> Result<[HeaderValue; 2], Problem> {
+pub fn begin(app: &App, key: KeyId) -> Result<[HeaderValue; 2], Problem> {
     let sealed = Sealed { id: new_id(), key, since: app.clock.now().as_secs() };
     let plain = serde_json::to_vec(&sealed).expect("text and numbers serialise");
-    let sealed = app.session_key.seal(&plain, context).map_err(|_| Problem::internal("failed to encrypt the session"))?;
+    let sealed = app.session_key.seal(&plain, SEAL_CONTEXT).map_err(|_| Problem::internal("failed to encrypt the session"))?;
     Ok([cookies::set(cookies::SESSION, &URL_SAFE_NO_PAD.encode(sealed), LIFE.as_secs()), cookies::clear(cookies::VISIT)])
 }
 

@@ -11,7 +11,7 @@ use serde::Deserialize;
 use super::form::{Submitted, token};
 use super::layout::{Shell, page_with};
 use super::parts::{Field, copyable, field, hidden, trouble};
-use super::session::{Visit, begin_with_first_key};
+use super::session::{Visit, begin};
 use crate::problem::Problem;
 use crate::state::App;
 use crate::tenants::{self, Welcome};
@@ -92,7 +92,7 @@ pub async fn submit(State(app): State<App>, ConnectInfo(peer): ConnectInfo<Socke
     let made = async { tenants::make(&app, peer.ip(), request, &mut once.draw(&app)?).await };
     match made.await {
         Ok(made) => {
-            let cookies = begin_with_first_key(&app, made.key.key_id())?;
+            let cookies = begin(&app, made.key.key_id())?;
             Ok(page_with(StatusCode::OK, &Shell { title: "Welcome", body: welcome(&made), ..Shell::default() }, cookies))
         }
         Err(mut problem) => {

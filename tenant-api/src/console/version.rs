@@ -58,7 +58,7 @@ pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Order>) -
 
 async fn shown(page: &ClusterPage<'_>, way: Option<Way>, mut problem: Option<Problem>) -> Result<Response, Problem> {
     let Session { app, caller, .. } = page.session;
-    let offered = versions::described(app).await?;
+    let offered = versions::described(app);
     let mut check = None;
     if let Some(way) = way {
         let request = UpgradeRequest { dry_run: true, ..UpgradeRequest::default() };

@@ -7,16 +7,11 @@ use wheelhouse_tenant_types::{self as types, Connection};
 use crate::cluster_access::{bundle, refuse_suspended, seal_token};
 use crate::clusters::OnCluster;
 use crate::credentials::time_text;
-use crate::hosts::require_new_hosts;
 use crate::problem::Problem;
 
 /// `POST /v1/clusters/{name}/tokens`. The caller's address is not checked here: the host checks the one that the token is used from.
 pub async fn create(OnCluster(app, caller, cluster): OnCluster) -> Result<(StatusCode, Json<types::ClusterToken>), Problem> {
     refuse_suspended(&cluster)?;
-    // A key with a role exists only where the hosts are new.
-    if !caller.has_role_key() {
-        require_new_hosts(&app).await?;
-    }
     let (token, expires) = seal_token(&caller, &cluster, &bundle(&app, &cluster).await?, app.clock.now())?;
     Ok((StatusCode::CREATED, Json(types::ClusterToken { token, expires_at: time_text(expires) })))
 }

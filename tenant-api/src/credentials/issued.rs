@@ -13,8 +13,7 @@ use futures::future::join_all;
 use serde_json::Value;
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_kinds::fleet::account_settings::member_name;
-use wheelhouse_kinds::fleet::host::capabilities;
-use wheelhouse_kinds::fleet::{self, ApiKey, Cluster, Host};
+use wheelhouse_kinds::fleet::{ApiKey, Cluster};
 use wheelhouse_kinds::plan::DeleteOptions;
 use wheelhouse_tenant_types::{CreatorQuery, IssuedCredential, IssuedCredentials, UserQuery};
 
@@ -35,9 +34,6 @@ const KEY_PASSES: usize = 4;
 
 /// Enough for an election, and well below the clients' timeout.
 const CLUSTER_TIMEOUT: Duration = Duration::from_secs(20);
-
-const OLD_HOST: &str =
-    "a host runs an older build, which accepts revoked service account tokens and certificates; ask the operator to upgrade all hosts";
 
 /// One request's walk through the account.
 struct Search<'a> {
@@ -78,12 +74,6 @@ impl Search<'_> {
             found.kept.extend(part.kept);
             found.unattributed.extend(part.unattributed);
             found.failures.extend(part.failures);
-        }
-        let hosts = self.app.system.api(fleet::GROUP, fleet::VERSION, "hosts", "");
-        match hosts.items::<Host>(&ListOptions::default()).await {
-            Ok(hosts) if capabilities::all_have(&hosts, capabilities::LEDGER) => {}
-            Ok(_) => found.failures.push(OLD_HOST.to_owned()),
-            Err(error) => found.failures.push(Problem::from_client("host", "", &error).detail),
         }
         Ok(found)
     }
@@ -126,7 +116,7 @@ impl Search<'_> {
 
     async fn in_ledger_and_secrets(&self, cluster: &Cluster, found: &mut IssuedCredentials) -> Result<(), Problem> {
         let bundle = bundle(self.app, cluster).await?;
-        let client = client_as(self.app, self.caller, cluster, &bundle).await?;
+        let client = client_as(self.app, self.caller, cluster, &bundle)?;
         let service = cluster_access::client(self.app, cluster, &bundle)?;
         // A ledger that fails must not keep kubeconfigs valid. The second search reports it, and
         // finds what they have created meanwhile.

@@ -16,7 +16,7 @@ pub(super) async fn add_to_new(call: &Call, name: &str, spec: &mut Value) -> Res
         Some(list) => list,
         None => addresses_of_namesake(&call.caller, name).await?,
     };
-    allowed_addresses::check_first(&call.app, &list).await?;
+    allowed_addresses::check_first(&list)?;
     if !list.is_empty() {
         spec["allowedAddresses"] = list.into();
     }
@@ -35,7 +35,7 @@ pub(super) async fn check_change(call: &Call, object: &Value, current: &Value) -
         409 | 422 => Failure::new(403, problem.detail.replace("pass --force", "use `wheelhouse cluster allow --force`")),
         _ => Failure::from(problem),
     };
-    allowed_addresses::check(&call.app, &call.caller, cluster.name(), &list).await.map_err(refused)?;
+    allowed_addresses::check(&call.caller, cluster.name(), &list).map_err(refused)?;
     allowed_addresses::require_nodes_pass(&call.app, &call.caller, &cluster, &list).await.map_err(refused)
 }
 

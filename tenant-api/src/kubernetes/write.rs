@@ -254,7 +254,7 @@ async fn new_object(call: &Call, sent: &Value) -> Result<Value, Failure> {
     check_machines(call, &object, &Value::Null).await?;
     if call.kind == Kind::Cluster {
         check_settings(call, &object, &Value::Null).await?;
-        crate::clusters::issuer::add_to_new(&call.app, &mut object["spec"], None).await?;
+        crate::clusters::issuer::add_to_new(&call.app, &mut object["spec"], None)?;
         addresses::add_to_new(call, name, &mut object["spec"]).await?;
     }
     Ok(object)
@@ -271,7 +271,7 @@ async fn send_new(call: &Call, method: Method, object: &Value) -> Result<Written
 /// Checks the settings that a write changes, as the REST API does. Those in the spec need only the role that every write needs.
 async fn check_settings(call: &Call, result: &Value, current: &Value) -> Result<(), Failure> {
     let (name, changes) = (result["metadata"]["name"].as_str().unwrap_or_default(), changed_settings(result, current));
-    let checked = cluster_settings::checked(&call.app, &call.caller, name, &changes).await.map(drop);
+    let checked = cluster_settings::checked(&call.app, &call.caller, name, &changes).map(drop);
     let expires = ClusterSettings::annotated_in(result).read(&EXPIRES_AT).is_some();
     let checked = match time_to_live::maximum(&call.caller) {
         Some(most) if current.is_null() && !expires => Err(expiry::over_maximum(most)),
@@ -301,7 +301,7 @@ async fn check_machines(call: &Call, object: &Value, current: &Value) -> Result<
 /// The service's part of a new object, as the REST API sets it.
 async fn initial(call: &Call, sent: &Value) -> Result<Value, Failure> {
     if call.kind == Kind::Cluster {
-        versions::require_for_new_cluster(&call.app, sent["spec"]["version"].as_str()).await?;
+        versions::require_for_new_cluster(&call.app, sent["spec"]["version"].as_str())?;
         return Ok(json!({"metadata": {"finalizers": [fleet::cluster::FINALIZER]}}));
     }
     let first: Value = call.caller.node_groups().list(&ListOptions { limit: 1, ..ListOptions::default() }).await?;

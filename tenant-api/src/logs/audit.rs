@@ -84,7 +84,6 @@ async fn get(client: &Client, path: &str, query: &AuditQuery) -> Result<Bytes, P
     let message = host_routes::message(&body).unwrap_or_else(|| format!("the host returned {status}"));
     Err(match status.as_u16() {
         400 | 414 | 431 => Problem::bad_request(message),
-        403 | 404 => Problem::conflict("a host of the service runs an older build that has no audit log; ask the operator to upgrade all hosts"),
         409 => Problem::conflict(message),
         429 => Problem::too_many(message, 2),
         503 | 504 => Problem::unavailable(message),

@@ -4,27 +4,20 @@ use axum::Json;
 use axum::http::StatusCode;
 use wheelhouse_access::audit::Policy;
 use wheelhouse_kinds::fleet::audit_policy::{AuditPolicySpec, PLURAL};
-use wheelhouse_kinds::fleet::host::all_know_visibility;
 use wheelhouse_kinds::fleet::{AuditPolicy as Stored, Cluster};
 use wheelhouse_kinds::plan::DeleteOptions;
 use wheelhouse_tenant_types::{AuditPolicy, AuditPolicyRequest};
 
 use crate::auth::Caller;
 use crate::clusters::{OnCluster, WRITE_ATTEMPTS};
-use crate::hosts::require_hosts;
 use crate::pages::Sent;
 use crate::problem::Problem;
 use crate::record;
-use crate::state::App;
 
 const WHAT: &str = "audit policy";
 
 async fn stored(caller: &Caller, cluster: &Cluster) -> Result<Option<Stored>, Problem> {
-    match caller.objects(PLURAL).find(cluster.cluster_id().as_str()).await {
-        // Hosts of an older build do not grant this read.
-        Err(error) if error.code() == 403 => Ok(None),
-        found => found.map_err(|error| Problem::from_client(WHAT, cluster.name(), &error)),
-    }
+    caller.objects(PLURAL).find(cluster.cluster_id().as_str()).await.map_err(|error| Problem::from_client(WHAT, cluster.name(), &error))
 }
 
 fn public(spec: AuditPolicySpec) -> AuditPolicy {
@@ -36,15 +29,12 @@ pub(crate) async fn read(caller: &Caller, cluster: &Cluster) -> Result<AuditPoli
 }
 
 /// Replaces the policy and `strict`. The default of both is stored as no object.
-pub(crate) async fn set(app: &App, caller: &Caller, cluster: &Cluster, request: AuditPolicyRequest) -> Result<AuditPolicy, Problem> {
+pub(crate) async fn set(caller: &Caller, cluster: &Cluster, request: AuditPolicyRequest) -> Result<AuditPolicy, Problem> {
     if let Some(document) = &request.policy {
         Policy::parse(document).map_err(|error| Problem::invalid("policy", error.to_string()))?;
     }
     let (id, spec) = (cluster.cluster_id(), AuditPolicySpec { policy: request.policy, strict: request.strict });
     let is_default = spec == AuditPolicySpec::default();
-    if !is_default {
-        require_hosts(app, all_know_visibility).await?;
-    }
     let mut attempt = 1;
     loop {
         let old = stored(caller, cluster).await?;
@@ -83,11 +73,11 @@ pub async fn get(OnCluster(_, caller, cluster): OnCluster) -> Result<Json<AuditP
 }
 
 /// `PUT /v1/clusters/{name}/audit-policy`
-pub async fn put(OnCluster(app, caller, cluster): OnCluster, sent: Sent<AuditPolicyRequest>) -> Result<Json<AuditPolicy>, Problem> {
-    set(&app, &caller, &cluster, sent.read()?).await.map(Json)
+pub async fn put(OnCluster(_, caller, cluster): OnCluster, sent: Sent<AuditPolicyRequest>) -> Result<Json<AuditPolicy>, Problem> {
+    set(&caller, &cluster, sent.read()?).await.map(Json)
 }
 
 /// `DELETE /v1/clusters/{name}/audit-policy`
-pub async fn delete(OnCluster(app, caller, cluster): OnCluster) -> Result<StatusCode, Problem> {
-    set(&app, &caller, &cluster, AuditPolicyRequest::default()).await.map(|_| StatusCode::NO_CONTENT)
+pub async fn delete(OnCluster(_, caller, cluster): OnCluster) -> Result<StatusCode, Problem> {
+    set(&caller, &cluster, AuditPolicyRequest::default()).await.map(|_| StatusCode::NO_CONTENT)
 }

@@ -16,11 +16,8 @@ const FOR_AUDITORS: [&str; 3] = ["OperatorAccess", "AuditGap", "KubeconfigExpiri
 
 /// Those that the caller may see, by ID.
 pub async fn visible(caller: &Caller) -> Result<Vec<Notification>, Problem> {
-    let stored: Vec<fleet::Notification> = match caller.objects(PLURAL).items(&ListOptions::default()).await {
-        // An older host lacks the kind or the permission, and sends no notifications.
-        Err(error) if matches!(error.code(), 403 | 404) => Vec::new(),
-        listed => listed.map_err(|error| Problem::from_client("notification", "", &error))?,
-    };
+    let stored: Vec<fleet::Notification> =
+        caller.objects(PLURAL).items(&ListOptions::default()).await.map_err(|error| Problem::from_client("notification", "", &error))?;
     Ok(stored.into_iter().filter(|stored| may_see(caller.grants(), &stored.spec)).map(public).collect())
 }
 

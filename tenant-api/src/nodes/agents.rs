@@ -58,7 +58,7 @@ pub async fn script(app: &App, caller: &Caller, cluster: &Cluster) -> Result<Joi
     require_ready(cluster)?;
     let bundle = bundle(app, cluster).await?;
     // Any host's build can join, so this also works while the hosts are being upgraded.
-    let builds = offer(ClusterReader::as_service(app, caller, cluster, &bundle)?).await.ok_or_else(unreachable)?;
+    let builds: Vec<AgentBuild> = ClusterReader::as_service(app, caller, cluster, &bundle)?.json(PATH, JSON).await.map_err(|_| unreachable())?;
     if builds.is_empty() {
         return Err(Problem::conflict("the service offers no agent; ask the operator to install wheelhouse-node on the hosts"));
     }
@@ -118,7 +118,6 @@ pub async fn upgrade(app: &App, caller: &Caller, cluster: &Cluster, trial_second
     let now = app.clock.now();
     let order = Order { id: Draw::fresh().id(ORDER_ID_LENGTH), builds, trial_seconds, expires: now.plus(ORDER_LIFE).as_secs() };
     let fields = Order::SETTING.set_to(&Record(Some(order.clone())));
-    crate::hosts::require_settings(app, &fields).await?;
     patch_spec(caller, cluster.name(), fields).await?;
     Ok(order.status(None, now.as_secs()))
 }
@@ -134,14 +133,7 @@ async fn last_upgrade(app: &App, caller: &Caller, cluster: &Cluster, bundle: &Cl
 /// The builds that a node gets from whichever replica it reaches.
 async fn common_builds(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Vec<AgentBuild>, Problem> {
     let readers = ClusterReader::of_replicas(app, Some(caller), cluster, bundle)?;
-    let offers = join_all(readers.into_iter().map(offer)).await.into_iter().flatten();
+    let reads: Vec<_> = readers.iter().map(|reader| reader.json::<Vec<AgentBuild>>(PATH, JSON)).collect();
+    let offers = join_all(reads).await.into_iter().flatten();
     offers.reduce(|common, other| common.into_iter().filter(|build| other.contains(build)).collect()).ok_or_else(unreachable)
-}
-
-/// `None` if the replica does not answer. An older host refuses, and so offers nothing.
-async fn offer(reader: ClusterReader) -> Option<Vec<AgentBuild>> {
-    match reader.json(PATH, JSON).await {
-        Ok(builds) => Some(builds),
-        Err(problem) => (problem.status == StatusCode::BAD_GATEWAY).then(Vec::new),
-    }
 }

@@ -6,12 +6,10 @@ use jiff::Timestamp;
 use k8s_openapi::api::coordination::v1::Lease;
 use wheelhouse_client::{ClientError, ListOptions};
 use wheelhouse_kinds::fleet::SYSTEM_NAMESPACE;
-use wheelhouse_kinds::fleet::host::capabilities::{self, NAMED_PROVIDERS};
 use wheelhouse_kinds::fleet::node_group::{Provider, ProviderKind};
 use wheelhouse_tenant_types::offer::{self, Offer, Offers, Registration};
 
 use crate::auth::Caller;
-use crate::hosts::require_hosts;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -33,7 +31,6 @@ pub(crate) async fn check(app: &App, caller: &Caller, provider: &str, types: &[S
     if Provider::ALL.contains(&provider) || ProviderKind::of(provider).is_none() {
         return Ok(());
     }
-    require_hosts(app, |hosts| capabilities::all_have(hosts, NAMED_PROVIDERS)).await?;
     let registered = registered(app, caller).await.map_err(|error| Problem::from_client("provider", provider, &error))?;
     let found = registered.iter().find(|(offer, _)| offer.name == provider);
     let (offer, _) = found.ok_or_else(|| Problem::invalid("provider", "must be one that `wheelhouse node-group providers` lists"))?;
@@ -48,7 +45,7 @@ async fn registered(app: &App, caller: &Caller) -> Result<Vec<(Offer, Lease)>, C
 
 fn registration(lease: &Lease) -> Option<Registration> {
     let name = lease.metadata.name.as_deref()?.strip_prefix(offer::LEASE_PREFIX)?;
-    // These serve every tenant, and their older controllers publish nothing.
+    // These serve every tenant, and list no types or images.
     if Provider::ALL.contains(&name) {
         return Some(Registration::new(name, Vec::new()));
     }

@@ -1,7 +1,7 @@
 //! The connection on which audit events reach a replica of the system cluster.
 //!
 //! A host that knows its disk to be slow refuses an event with 503 before storing it, and the client repeats it at another replica. This covers
-//! the hosts that only fall silent, such as those of older builds: later events use a new connection. The event under way stays with its replica,
+//! the hosts that only fall silent: later events use a new connection. The event under way stays with its replica,
 //! which may have stored it already, because the log cannot recognise a second copy.
 
 use std::sync::Arc;

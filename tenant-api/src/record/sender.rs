@@ -98,7 +98,7 @@ struct Queue {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Outcome {
     Taken,
-    /// The replica is of an older build, or the account is gone. Repeating does not help.
+    /// The replica refuses the events, for example because the account is gone. Repeating does not help.
     Declined,
     Failed,
 }

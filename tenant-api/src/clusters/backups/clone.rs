@@ -14,7 +14,6 @@ use wheelhouse_tenant_types::ShownCluster;
 use super::{past_moment, require_archive, require_not_deleting, require_on_both};
 use crate::auth::Caller;
 use crate::clusters::{self, Create, Extras, allowed_addresses, cluster_settings, find, issuer, shown};
-use crate::hosts::require_new_hosts;
 use crate::idempotency::Idempotency;
 use crate::problem::Problem;
 use crate::state::App;
@@ -41,34 +40,31 @@ pub(crate) async fn make(
     let source = find(caller, &from.cluster).await?;
     require_on_both(caller, source.name(), &request.name)?;
     require_not_deleting(&source)?;
-    let settings = cluster_settings::checked(app, caller, &request.name, &extras.settings).await?;
+    let settings = cluster_settings::checked(app, caller, &request.name, &extras.settings)?;
     // `spec` checks the ranges against those of the source.
     request.additional_pod_cidrs = serde_json::from_value(settings[ADDITIONAL_POD_CIDRS.setting.name].clone()).ok().or(request.additional_pod_cidrs);
     let spec = ClusterSpec {
-        public_issuer: Some(issuer::base(app, extras.public_issuer.unwrap_or(source.public_issuer().is_some()), source.public_issuer()).await?),
-        allowed_addresses: Some(addresses(app, caller, &source, &request.name, extras.allowed_addresses).await?),
+        public_issuer: Some(issuer::base(app, extras.public_issuer.unwrap_or(source.public_issuer().is_some()), source.public_issuer())?),
+        allowed_addresses: Some(addresses(caller, &source, &request.name, extras.allowed_addresses)?),
         ..spec(&source, at, &request)?
     };
-    versions::require_offered(app, &spec.version).await?;
     require_archive(app, caller, &source).await?;
     let mut fields = Cluster { spec, ..source.cloned_at(at) }.fields();
     wheelhouse_meta::patch::merge_value(&mut fields, settings);
-    crate::hosts::require_settings(app, &fields).await?;
     clusters::expiry::add_to_new(app, caller, &mut fields, extras.ttl_seconds).await?;
     clusters::submit(caller, &request.name, fields, idempotency).await
 }
 
 /// A clone has its source's data, so replacing its address list needs the owner of both.
-async fn addresses(app: &App, caller: &Caller, source: &Cluster, name: &str, asked: Option<Vec<String>>) -> Result<Vec<String>, Problem> {
+fn addresses(caller: &Caller, source: &Cluster, name: &str, asked: Option<Vec<String>>) -> Result<Vec<String>, Problem> {
     let inherited = source.allowed_addresses();
     match asked.filter(|asked| *asked != inherited) {
-        Some(list) if inherited.is_empty() => allowed_addresses::check_first(app, &list).await.map(|()| list),
+        Some(list) if inherited.is_empty() => allowed_addresses::check_first(&list).map(|()| list),
         Some(list) => {
             caller.require(Role::Owner, source.name())?;
-            allowed_addresses::check(app, caller, name, &list).await.map(|()| list)
+            allowed_addresses::check(caller, name, &list).map(|()| list)
         }
-        None if inherited.is_empty() => Ok(inherited),
-        None => require_new_hosts(app).await.map(|()| inherited),
+        None => Ok(inherited),
     }
 }
 

@@ -103,15 +103,10 @@ pub async fn bring_back(app: &App, caller: &Caller, id: &str, name: Option<&str>
     let deleted = deleted.filter(|deleted| caller.role_on(&deleted.name).is_some()).ok_or_else(|| Problem::not_found(WHAT, id.as_str()))?;
     let name = name.unwrap_or(&deleted.name);
     require_on_both(caller, &deleted.name, name)?;
-    // An older host would drop these fields, and so open the cluster or change its issuer.
-    if deleted.spec.allowed_addresses.is_some() || deleted.spec.public_issuer.is_some() {
-        crate::hosts::require_new_hosts(app).await?;
-    }
-    crate::versions::require_offered(app, &deleted.spec.version).await?;
+    crate::versions::minor("version", &deleted.spec.version)?;
     let settings = record.map(|record| ClusterSettings::annotated(&record.metadata)).unwrap_or_default();
     let mut fields = deleted.undeleted(&caller.namespace(), name).with_settings(&settings).fields();
-    clusters::expiry::add_maximum(app, caller, &mut fields).await?;
-    crate::hosts::require_settings(app, &fields).await?;
+    clusters::expiry::add_maximum(app, caller, &mut fields)?;
     claim::acquire(app, caller, &id, name).await?;
     let created = create(caller, &deleted, name, fields, idempotency).await;
     // After a timeout the Cluster may still appear.

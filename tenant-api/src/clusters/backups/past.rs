@@ -79,14 +79,8 @@ pub async fn undo(OnCluster(app, caller, cluster): OnCluster, sent: Sent<UndoReq
     let UndoRequest { request, revision, through, replace, dry_run, .. } = sent.read()?;
     record::describe(format!("undo of the request after revision {revision}"));
     record::dry_run(dry_run);
-    // An older host refuses this twice over: it has an unknown field, and selects nothing.
     let body = json!({"at": revision.to_string(), "undo": {"auditID": request, "through": through}, "replace": replace, "dryRun": dry_run});
-    match relay::send(&app, &caller, &cluster, Method::POST, &format!("{BASE}/restore"), body.to_string().into()).await {
-        Err(problem) if problem.detail.contains("unknown field `undo`") => Err(Problem::conflict(
-            "a host of this cluster runs an older release, which cannot undo one request; preview a restore with --namespace or --kind instead",
-        )),
-        relayed => relayed,
-    }
+    relay::send(&app, &caller, &cluster, Method::POST, &format!("{BASE}/restore"), body.to_string().into()).await
 }
 
 /// The query for the cluster. An unknown parameter is refused: a misspelt filter would select everything.

@@ -53,7 +53,7 @@ pub async fn send(app: &App, caller: &Caller, cluster: &Cluster, method: Method,
             2,
         )
     })?;
-    let connection = Connection::as_caller(app, caller, cluster, &bundle(app, cluster).await?).await?;
+    let connection = Connection::as_caller(app, caller, cluster, &bundle(app, cluster).await?)?;
     let writes = method != Method::GET;
     let request = Request::builder().method(method).uri(path).header(ACCEPT, JSON).header(CONTENT_TYPE, JSON).header(USER_AGENT, "wheelhouse-api");
     let request = request.body(body).map_err(|_| Problem::bad_request("the URL is too long"))?;

@@ -7,7 +7,6 @@ use axum::http::{Method, StatusCode};
 use serde_json::json;
 use wheelhouse_kinds::core::persistentvolume::copies::CopyId;
 use wheelhouse_kinds::fleet::Cluster;
-use wheelhouse_kinds::fleet::host::capabilities::{self, VOLUME_COPIES};
 use wheelhouse_meta::uri::escape;
 use wheelhouse_tenant_types::{ClaimQuery, CopyVolumesRequest, RestoreVolumesRequest, VolumeBackups, VolumeCopies};
 
@@ -17,7 +16,6 @@ use crate::auth::Caller;
 use crate::cluster_access::bundle;
 use crate::cluster_access::reader::{ClusterReader, require_ready};
 use crate::clusters::OnCluster;
-use crate::hosts::require_hosts;
 use crate::pages::Sent;
 use crate::problem::Problem;
 use crate::record;
@@ -28,21 +26,18 @@ const PATH: &str = "/wheelhouse/backup/volumes";
 /// Fails with 409 unless the cluster is ready.
 pub async fn status(app: &App, caller: &Caller, cluster: &Cluster) -> Result<VolumeBackups, Problem> {
     require_ready(cluster)?;
-    require_support(app).await?;
     ClusterReader::as_service(app, caller, cluster, &bundle(app, cluster).await?)?.json(PATH, "application/json").await
 }
 
 /// Returns the claims whose copies it has ordered.
 pub async fn order(app: &App, caller: &Caller, cluster: &Cluster, request: &CopyVolumesRequest) -> Result<VolumeBackups, Problem> {
     request.claim.as_deref().map(check_claim).transpose()?;
-    require_support(app).await?;
     relay::send(app, caller, cluster, Method::POST, PATH, json!(request).to_string().into()).await?.json().await
 }
 
 /// `claim` is `NAMESPACE/NAME`.
 pub async fn copies_of(app: &App, caller: &Caller, cluster: &Cluster, claim: &str) -> Result<VolumeCopies, Problem> {
     check_claim(claim)?;
-    require_support(app).await?;
     let path = format!("/wheelhouse/backup/volume-copies?claim={}", escape(claim));
     relay::send(app, caller, cluster, Method::GET, &path, Bytes::new()).await?.json().await
 }
@@ -54,7 +49,6 @@ pub async fn put_back(app: &App, caller: &Caller, cluster: &Cluster, mut request
     }
     record::describe(format!("restore of objects and their volumes to {}", request.at));
     record::dry_run(request.dry_run);
-    require_support(app).await?;
     let mut body = json!(request);
     body["volumes"] = true.into();
     body["cluster"] = cluster.name().into();
@@ -83,8 +77,4 @@ pub async fn restore(OnCluster(app, caller, cluster): OnCluster, sent: Sent<Rest
 
 fn check_claim(claim: &str) -> Result<(), Problem> {
     if claim.split('/').map(str::is_empty).eq([false, false]) { Ok(()) } else { Err(Problem::invalid("claim", "must be NAMESPACE/NAME")) }
-}
-
-async fn require_support(app: &App) -> Result<(), Problem> {
-    require_hosts(app, |hosts| capabilities::all_have(hosts, VOLUME_COPIES)).await
 }

@@ -16,27 +16,23 @@ use crate::auth::Caller;
 use crate::clusters::{Accepted, find, shown};
 pub use crate::config::issuer::IssuerFlags;
 use crate::config::issuer::origin;
-use crate::hosts::require_new_hosts;
 use crate::problem::Problem;
 use crate::state::App;
 
 /// The value of `spec.publicIssuer` for a tenant's `publicIssuer`. An issuer that is on keeps its URL, whatever the flag says by now.
-pub(crate) async fn base(app: &App, enable: bool, current: Option<&str>) -> Result<String, Problem> {
+pub(crate) fn base(app: &App, enable: bool, current: Option<&str>) -> Result<String, Problem> {
     match (enable, current, &app.issuer_url) {
         (false, ..) => Ok(String::new()),
         (true, Some(current), _) => Ok(current.to_owned()),
-        (true, None, Some(url)) => require_new_hosts(app).await.map(|()| url.clone()),
+        (true, None, Some(url)) => Ok(url.clone()),
         (true, None, None) => Err(Problem::conflict("this service has no public issuer; its operator must set --issuer-url")),
     }
 }
 
 /// Sets `publicIssuer` in the spec of a new, empty cluster. Unless the tenant has chosen, it is on wherever it can be.
-pub(crate) async fn add_to_new(app: &App, spec: &mut Value, chosen: Option<bool>) -> Result<(), Problem> {
-    match base(app, chosen.unwrap_or(true), None).await {
-        Ok(base) if base.is_empty() => {}
-        Ok(base) => spec["publicIssuer"] = base.into(),
-        Err(problem) if chosen.is_none() && problem.status == StatusCode::CONFLICT => {}
-        Err(problem) => return Err(problem),
+pub(crate) fn add_to_new(app: &App, spec: &mut Value, chosen: Option<bool>) -> Result<(), Problem> {
+    if chosen.unwrap_or(app.issuer_url.is_some()) {
+        spec["publicIssuer"] = base(app, true, None)?.into();
     }
     Ok(())
 }

@@ -14,14 +14,12 @@ use axum::http::StatusCode;
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::fleet::Destinations;
 use wheelhouse_kinds::fleet::destinations::{Destination as Stored, DestinationsSpec, MAX_DESTINATIONS, MAX_ENTRIES, NAME, PLURAL};
-use wheelhouse_kinds::fleet::host::all_know_visibility;
 use wheelhouse_tenant_types::{Destination, DestinationRequest, DestinationTest};
 
 use self::convert::public;
 use crate::accounts::identity_providers::Mode;
 use crate::auth::Caller;
 use crate::draw::{Draw, random_bytes};
-use crate::hosts::require_hosts;
 use crate::pages::{Items, Page, Sent};
 use crate::problem::Problem;
 use crate::record;
@@ -49,7 +47,6 @@ pub async fn save(app: &App, caller: &Caller, request: DestinationRequest, mode:
     let mut spec = read(caller).await?.spec;
     let old = if mode == Mode::Replace { Some(find(&spec, &request.name)?.clone()) } else { None };
     let (mut new, secrets) = convert::stored(request)?;
-    require_hosts(app, all_know_visibility).await?;
     new.id = old.as_ref().map_or_else(|| Draw::fresh().id(16), |old| old.id.clone());
     let failed = |error: anyhow::Error| {
         tracing::error!(account = caller.id(), %error, "failed to encrypt a destination's secrets");
@@ -128,8 +125,7 @@ fn find<'a>(spec: &'a DestinationsSpec, name: &str) -> Result<&'a Stored, Proble
 
 async fn read(caller: &Caller) -> Result<Destinations, Problem> {
     match caller.objects(PLURAL).get(NAME).await {
-        // Hosts of an older build neither serve the kind nor grant this read.
-        Err(error) if matches!(error.code(), 403 | 404) => Ok(Destinations::empty(caller.id())),
+        Err(error) if error.is_not_found() => Ok(Destinations::empty(caller.id())),
         read => read.map_err(|error| Problem::from_client("list of destinations", "", &error)),
     }
 }

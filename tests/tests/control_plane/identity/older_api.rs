@@ -1,5 +1,4 @@
-//! A tenant API of a build without roles takes every key that it accepts for an owner's. So it must accept no key or session with a role.
-//! One of release 0.3.0 or later must enforce the role.
+//! The previous release's tenant API enforces the roles of this build's keys and sessions.
 
 use std::path::PathBuf;
 use std::process::{Child, Command};
@@ -17,12 +16,6 @@ struct Older(Child);
 fn rolling_upgrade_gives_a_viewer_no_more_rights_at_an_older_tenant_api() {
     let program =
         PathBuf::from(std::env::var_os("WHEELHOUSE_BASE_BIN").expect("WHEELHOUSE_BASE_BIN names the older programs")).join("wheelhouse-api");
-    let Ok(bytes) = std::fs::read(&program) else {
-        wheelhouse_test_support::skip("the folder of the older programs has no tenant API");
-        return;
-    };
-    let knows_roles = String::from_utf8_lossy(&bytes).contains("/v1/members");
-    let for_viewer = if knows_roles { 200 } else { 401 };
     let company = Company::start();
     let account = company.account("first");
     account.add_user("alice", "viewer", &["*"]);
@@ -37,14 +30,14 @@ fn rolling_upgrade_gives_a_viewer_no_more_rights_at_an_older_tenant_api() {
     assert_eq!(at_older(signed_in(&account.api), "/clusters"), 200, "an owner's session works at both");
 
     for viewer in [account.key("viewer", &["*"]), account.log_in("alice", &[])] {
-        until("the older tenant API judges the key", SOON, || (at_older(viewer.clone(), "/v1/clusters") == for_viewer).then_some(()));
+        until("the older tenant API accepts the key", SOON, || (at_older(viewer.clone(), "/v1/clusters") == 200).then_some(()));
         let creation = Https { address: address.clone(), ..viewer.clone() }.send(&Request::new("POST", "/v1/clusters", r#"{"name": "refused"}"#));
-        assert_eq!(creation.status, if knows_roles { 403 } else { 401 });
+        assert_eq!(creation.status, 403);
         for prefix in ["whk_", "whs_"] {
             assert_eq!(at_older(viewer.with_bearer(&key_of(&viewer).replacen("whr_", prefix, 1)), "/v1/clusters"), 401, "{prefix}");
         }
         let session = signed_in(&viewer);
-        assert_eq!([session.get("/clusters").status, at_older(session, "/clusters")], [200, for_viewer]);
+        assert_eq!([session.get("/clusters").status, at_older(session, "/clusters")], [200; 2]);
     }
 }
 

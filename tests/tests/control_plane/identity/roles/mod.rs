@@ -29,7 +29,6 @@ fn roles_limit_every_route_and_cannot_be_raised() {
     keys_expire_and_the_account_caps_them(&own);
     logins_are_revoked_by_user(&own, &other);
     last_owner_stays(&company.account("last"));
-    older_host_blocks_only_what_is_new(&company, &own);
 }
 
 fn send(caller: &Https, method: &str, path: &str, body: Value) -> Answer {
@@ -222,26 +221,4 @@ fn last_owner_stays(account: &Account) {
     assert!(refused.status == 409 && refused.body.contains("last-owner"), "the other owner has not logged in: {refused:?}");
     account.exchange(&bobs_token).json();
     assert_eq!([delete(&as_ann, &ann).status, as_ann.get("/v1/whoami").status], [204, 401]);
-}
-
-fn older_host_blocks_only_what_is_new(company: &Company, own: &Account) {
-    let (plain, operator) = (company.sign_up("plain"), company.service.operator());
-    let mut spec = operator.object(&["hosts", HOSTS[0]])["spec"].clone();
-    spec["unschedulable"] = true.into();
-    operator.apply(&json!({"apiVersion": "fleet.wheelhouse.dev/v1", "kind": "Host", "metadata": {"name": "older"}, "spec": spec}));
-    operator.run(&["patch", "hosts", "older", "--subresource=status", "--type=merge", "-p", r#"{"status":{"incarnation":"older"}}"#]).ok();
-    let undelete_with_list = format!("/v1/deleted-clusters/{}/undelete", text(&own.api.get("/v1/deleted-clusters").json()["items"][0]["id"]));
-    for (path, body) in [
-        (undelete_with_list.as_str(), json!({})),
-        ("/v1/api-keys", json!({"role": "viewer"})),
-        ("/v1/api-keys", json!({"ttlSeconds": 60})),
-        ("/v1/members", json!({"user": "acme:new", "role": "viewer"})),
-        ("/v1/clusters/shop/tokens", json!({})),
-    ] {
-        let answer = send(&own.api, "POST", path, body);
-        assert!(answer.status == 409 && answer.body.contains("older build"), "{path}: {answer:?}");
-    }
-    assert!(signed_in(&own.api).get("/clusters/shop/services").body.contains(">kubernetes<"));
-    let second = text(&send(&plain.api, "POST", "/v1/api-keys", json!({})).json()["key"]);
-    assert_eq!([&plain.api, &plain.api.with_bearer(&second)].map(|caller| delete(caller, "/v1/whoami").status), [204, 409]);
 }
