@@ -15,8 +15,7 @@ use wheelhouse_kinds::fleet::api_key::{ApiKeySpec, KUBERNETES_SCOPE, ROLE_SCOPE}
 use wheelhouse_kinds::fleet::{ApiKey, Grant, Object, Role, tenant_namespace};
 use wheelhouse_kinds::time::{api_time, timestamp};
 use wheelhouse_tenant_types::parse::ROLE_KEY_PREFIX;
-pub use wheelhouse_tenant_types::{ApiKey as PublicKey, ApiKeyRequest as Create, NewApiKey as MadeKey};
-use wheelhouse_tenant_types::{LimitedKey, LimitedKeyRequest, RoleKeyRequest, UserQuery};
+use wheelhouse_tenant_types::{ApiKey as PublicKey, ApiKeyRequest, NewApiKey, UserQuery};
 
 use crate::accounts::account_settings;
 use crate::accounts::stored_keys::{delete, of_user};
@@ -47,14 +46,14 @@ pub fn object(tenant: &str, key: &NewKey, description: &str) -> ApiKey {
 }
 
 /// The grant of the `whr_` key that a request asks for, and its lifetime. Without a grant it is a `whk_` or a `whs_` key.
-fn plan(request: &RoleKeyRequest, settings: &AccountSettingsSpec) -> Result<(Option<Grant>, Option<Duration>), Problem> {
+fn plan(request: &ApiKeyRequest, settings: &AccountSettingsSpec) -> Result<(Option<Grant>, Option<Duration>), Problem> {
     if request.ttl_seconds.is_some_and(|seconds| !(1..=MAX_TTL_SECONDS).contains(&seconds)) {
         return Err(Problem::invalid("ttlSeconds", format!("must be between 1 and {MAX_TTL_SECONDS}")));
     }
     let lifetime = account_settings::capped(settings, request.ttl_seconds.map(Duration::from_secs))?;
-    let default = Grant::everywhere(if request.key.scope == Scope::Account { Role::Owner } else { Role::Admin });
+    let default = Grant::everywhere(if request.scope == Scope::Account { Role::Owner } else { Role::Admin });
     let grant = Grant { role: request.role.unwrap_or(default.role), clusters: request.clusters.as_ref().unwrap_or(&default.clusters).clone() };
-    if request.key.scope == Scope::Account {
+    if request.scope == Scope::Account {
         let is_plain = request.role.is_none() && request.clusters.is_none() && lifetime.is_none();
         return Ok(((!is_plain).then_some(grant), lifetime));
     }
@@ -65,25 +64,20 @@ fn plan(request: &RoleKeyRequest, settings: &AccountSettingsSpec) -> Result<(Opt
     Ok((None, lifetime))
 }
 
-pub async fn make(app: &App, caller: &Caller, request: &RoleKeyRequest, draw: &mut Draw) -> Result<MadeKey, Problem> {
-    make_limited(app, caller, &LimitedKeyRequest::new(request.clone(), None), draw).await
-}
-
 /// A key with a maximum for its clusters' time to live passes it on to the keys that it creates.
-pub(crate) async fn make_limited(app: &App, caller: &Caller, limited: &LimitedKeyRequest, draw: &mut Draw) -> Result<MadeKey, Problem> {
-    let request = &limited.key;
-    let asked = limited.max_cluster_ttl_seconds.map(|seconds| time_to_live::allowed(caller, "maxClusterTTLSeconds", seconds)).transpose()?;
+pub async fn make(app: &App, caller: &Caller, request: &ApiKeyRequest, draw: &mut Draw) -> Result<NewApiKey, Problem> {
+    let asked = request.max_cluster_ttl_seconds.map(|seconds| time_to_live::allowed(caller, "maxClusterTTLSeconds", seconds)).transpose()?;
     let max_cluster_ttl = asked.or(time_to_live::maximum(caller)).map(|ttl| ttl.as_secs());
     let (settings, now) = (settings_of(app, caller.id()).await?.spec, app.clock.now());
     let (grant, lifetime) = plan(request, &settings)?;
     // A repeated request may draw a key that was just revoked, which the fleet would delete again.
     let key = loop {
-        let key = if grant.is_some() { NewKey::with_role(caller.id(), draw) } else { NewKey::scoped(caller.id(), request.key.scope, draw) };
+        let key = if grant.is_some() { NewKey::with_role(caller.id(), draw) } else { NewKey::scoped(caller.id(), request.scope, draw) };
         if !settings.is_revoked(&key.id) {
             break key;
         }
     };
-    let mut wanted = object(caller.id(), &key, &request.key.description);
+    let mut wanted = object(caller.id(), &key, &request.description);
     wanted.spec.role = grant.as_ref().map(|grant| grant.role);
     wanted.spec.clusters = grant.map(|grant| grant.clusters).unwrap_or_default();
     wanted.spec.expires_at = lifetime.map(|lifetime| api_time(now.plus(lifetime)));
@@ -96,7 +90,7 @@ pub(crate) async fn make_limited(app: &App, caller: &Caller, limited: &LimitedKe
             let stored: ApiKey = caller.api_keys().get(&key.id).await.map_err(problem)?;
             draw.still_repeatable(stored.metadata.creation_timestamp.as_ref().map(timestamp), now)?;
             let rights = |key: &ApiKey| {
-                json!([key.spec.hash, key.spec.role, key.spec.clusters, key.spec.expires_at.is_some(), limited_key(key).max_cluster_ttl_seconds])
+                json!([key.spec.hash, key.spec.role, key.spec.clusters, key.spec.expires_at.is_some(), MAX_CLUSTER_TTL.get(&key.metadata)])
             };
             if rights(&stored) != rights(&wanted) || (draw.fingerprint().is_some() && stored.spec.description != wanted.spec.description) {
                 return Err(crate::idempotency::reused());
@@ -107,23 +101,14 @@ pub(crate) async fn make_limited(app: &App, caller: &Caller, limited: &LimitedKe
     };
     let made = public(&stored);
     record::created(&key.id);
-    record::difference("key", &Value::Null, &limited_key(&stored));
+    record::difference("key", &Value::Null, &made);
     record::access_changed();
-    Ok(MadeKey { key: made, text: key.text })
+    Ok(NewApiKey { key: made, text: key.text })
 }
 
 pub async fn all(caller: &Caller, query: &Page) -> Result<Items<PublicKey>, Problem> {
-    let Items { items, next } = all_limited(caller, query).await?;
-    Ok(Items { items: items.into_iter().map(|limited| limited.key).collect(), next })
-}
-
-pub(crate) async fn all_limited(caller: &Caller, query: &Page) -> Result<Items<LimitedKey>, Problem> {
     let list: Value = caller.api_keys().list(&query.options()?).await.map_err(|error| Problem::from_client(WHAT, "", &error))?;
-    Ok(page(&list, |item| serde_json::from_value(item.clone()).ok().map(|key| limited_key(&key))))
-}
-
-fn limited_key(key: &ApiKey) -> LimitedKey {
-    LimitedKey::new(public(key), MAX_CLUSTER_TTL.get(&key.metadata))
+    Ok(page(&list, |item| serde_json::from_value(item.clone()).ok().map(|key| public(&key))))
 }
 
 /// Revokes a key, unless it is the last way in for an owner.
@@ -178,36 +163,29 @@ fn public(key: &ApiKey) -> PublicKey {
         created_by: text(&key.spec.created_by),
         expires_at: key.spec.expires_at.as_ref().map(|at| at.0.to_string()),
         last_used_at: key.spec.last_used_at.as_ref().map(|at| at.0.to_string()),
+        max_cluster_ttl_seconds: MAX_CLUSTER_TTL.get(&key.metadata),
     }
 }
 
 /// What an `Idempotency-Key` is scoped to. Keys with different rights must never share a secret: a revoked viewer would know an owner's.
-fn secret_scope(request: &RoleKeyRequest) -> String {
-    let kind = if request.key.scope == Scope::Account { "API key" } else { "scoped API key" };
+fn secret_scope(request: &ApiKeyRequest) -> String {
+    let kind = if request.scope == Scope::Account { "API key" } else { "scoped API key" };
     let is_plain = request.role.is_none() && request.clusters.is_none() && request.ttl_seconds.is_none();
     if is_plain { kind.to_owned() } else { json!([kind, request.role, request.clusters, request.ttl_seconds]).to_string() }
 }
 
-type Created = Result<(StatusCode, Json<MadeKey>), Problem>;
-
-pub async fn create(app: State<App>, caller: Caller, headers: HeaderMap, sent: Sent<RoleKeyRequest>) -> Created {
-    create_limited(app, caller, headers, sent.cast()).await
-}
+type Created = Result<(StatusCode, Json<NewApiKey>), Problem>;
 
 /// `POST /v1/api-keys`
-pub(crate) async fn create_limited(State(app): State<App>, caller: Caller, headers: HeaderMap, sent: Sent<LimitedKeyRequest>) -> Created {
+pub async fn create(State(app): State<App>, caller: Caller, headers: HeaderMap, sent: Sent<ApiKeyRequest>) -> Created {
     let request = sent.read()?;
     let limit = request.max_cluster_ttl_seconds.or(time_to_live::maximum(&caller).map(|ttl| ttl.as_secs()));
-    let scope = secret_scope(&request.key) + &limit.map(|seconds| format!(" for clusters of {seconds} s")).unwrap_or_default();
+    let scope = secret_scope(&request) + &limit.map(|seconds| format!(" for clusters of {seconds} s")).unwrap_or_default();
     let mut draw = Idempotency::of_request(&headers, &sent.bytes)?.draw(&app, &caller, &scope);
-    Ok((StatusCode::CREATED, Json(make_limited(&app, &caller, &request, &mut draw).await?)))
+    Ok((StatusCode::CREATED, Json(make(&app, &caller, &request, &mut draw).await?)))
 }
 
 /// `GET /v1/api-keys`
-pub(crate) async fn list_limited(caller: Caller, Query(query): Query<Page>) -> Result<Json<Items<LimitedKey>>, Problem> {
-    all_limited(&caller, &query).await.map(Json)
-}
-
 pub async fn list(caller: Caller, Query(query): Query<Page>) -> Result<Json<Items<PublicKey>>, Problem> {
     all(&caller, &query).await.map(Json)
 }
@@ -233,7 +211,7 @@ pub async fn revoke_logins(State(app): State<App>, caller: Caller, Query(query):
 mod tests {
     use super::*;
 
-    fn request(body: Value) -> RoleKeyRequest {
+    fn request(body: Value) -> ApiKeyRequest {
         serde_json::from_value(body).unwrap()
     }
 

@@ -29,7 +29,6 @@ pub use wheelhouse_tenant_types::Scope;
 pub use wheelhouse_tenant_types::parse::TENANT_ID_LENGTH;
 use wheelhouse_tenant_types::parse::{KEY_SUFFIX_LENGTH, Key, ROLE_KEY_PREFIX, api_key, bearer, trim};
 
-use self::permission::Need;
 use crate::draw::Draw;
 pub use crate::draw::sha256;
 use crate::problem::Problem;
@@ -125,7 +124,7 @@ pub struct Caller {
 
 impl Caller {
     /// The tenant whose API key this text is.
-    pub async fn of_key(app: &App, text: &str) -> Result<(Self, KeyId), Problem> {
+    pub async fn of_key(app: &App, text: &str) -> Result<Self, Problem> {
         if trim(text).starts_with(Scope::Kubernetes.prefix()) {
             return Err(Problem::unauthorized("this key only works in an account kubeconfig; use a key that starts with whk_ or whr_"));
         }
@@ -133,10 +132,10 @@ impl Caller {
     }
 
     /// Authenticates a key, which must have exactly this scope.
-    pub(crate) async fn of_scoped_key(app: &App, text: &str, scope: Scope) -> Result<(Self, KeyId), Problem> {
+    pub(crate) async fn of_scoped_key(app: &App, text: &str, scope: Scope) -> Result<Self, Problem> {
         let Key { text, id, .. } = parse(text, scope).ok_or_else(refused)?;
         let key = KeyId { id: id.to_owned(), hash: sha256(text) };
-        Ok((Self::of(app, &key).await?, key))
+        Self::of(app, &key).await
     }
 
     /// The tenant of a key that was shown before: it counts as long as the key does.
@@ -202,7 +201,7 @@ impl Caller {
             return Err(Problem::unauthorized("missing API key; send `Authorization: Bearer whk_…`, or create an account with `wheelhouse signup`"));
         };
         let text = header.to_str().ok().and_then(bearer).ok_or_else(refused)?;
-        let (caller, _) = Self::of_key(app, text).await?;
+        let caller = Self::of_key(app, text).await?;
         if caller.tenant.spec.suspended && !(parts.method == Method::GET && parts.uri.path() == OWN_ACCOUNT) {
             return Err(Problem::suspended());
         }
@@ -262,12 +261,6 @@ impl Caller {
     /// Fails with 403 unless the caller has this role on the cluster of this name.
     pub fn require(&self, least: Role, cluster: &str) -> Result<(), Problem> {
         permission::require(least, self.role_on(cluster), &format!("cluster {cluster:?}"))
-    }
-
-    /// Fails with 403 unless the caller has this role on `*`.
-    #[deprecated(note = "declare the role with the route, or compare `account_role`")]
-    pub fn require_account(&self, least: Role) -> Result<(), Problem> {
-        Need::Account(least).check(&self.grants, "")
     }
 
     /// Fails with 403 if the cluster's address list shuts the caller out. This service would otherwise be a way around the list.

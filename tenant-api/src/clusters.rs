@@ -26,7 +26,7 @@ use wheelhouse_kinds::fleet::cluster::unattended::Author;
 use wheelhouse_kinds::fleet::{self, Annotation, Cluster, Role};
 use wheelhouse_kinds::plan::DeleteOptions;
 pub use wheelhouse_tenant_types::{Cluster as PublicCluster, ClusterState, Restore as PublicRestore};
-use wheelhouse_tenant_types::{ClusterAccessRequest, ClusterPatch, ClusterRequest, Network, NewClusterRequest, SettingValues, ShownCluster, parse};
+use wheelhouse_tenant_types::{ClusterPatch, ClusterRequest, Network, parse};
 
 use self::backups::{clone, restore};
 use crate::auth::Caller;
@@ -44,54 +44,31 @@ pub(crate) const WRITE_ATTEMPTS: usize = 8;
 /// How many restores, and how many upgrade requests, a Cluster remembers.
 const HISTORY_LENGTH: usize = 32;
 
-/// The settings of a new cluster. The API and the console both fill it in.
-#[derive(Default)]
-pub struct Create {
-    pub name: String,
-    pub replicas: Option<i64>,
-    pub version: Option<String>,
-    pub network: Option<Value>,
-    pub additional_pod_cidrs: Option<Vec<String>>,
-}
-
-/// Further settings of a new cluster. `None` is the default, or what a clone's source has.
-#[derive(Default)]
-pub(crate) struct Extras {
-    pub settings: SettingValues,
-    pub public_issuer: Option<bool>,
-    pub allowed_addresses: Option<Vec<String>>,
-    pub ttl_seconds: Option<u64>,
-}
-
-#[derive(Default)]
-pub struct Patch {
-    pub replicas: Option<i64>,
-    pub suspended: Option<bool>,
-}
-
-/// Asks for a cluster.
-pub async fn make(app: &App, caller: &Caller, request: Create, idempotency: &Idempotency) -> Result<Cluster, Problem> {
-    make_empty(app, caller, request, Extras::default(), idempotency).await
-}
-
-pub(crate) async fn make_empty(app: &App, caller: &Caller, request: Create, extras: Extras, idempotency: &Idempotency) -> Result<Cluster, Problem> {
+/// Asks for a cluster: an empty one, or a clone.
+pub async fn make(app: &App, caller: &Caller, mut request: ClusterRequest, idempotency: &Idempotency) -> Result<Cluster, Problem> {
+    let mut settings = request.settings.take().unwrap_or_default();
+    settings.values.extend(request.deletion_protection.map(|is_on| (DELETION_PROTECTION.setting.name.to_owned(), is_on.into())));
+    if let Some(from) = request.from.take() {
+        return clone::make(app, caller, request, &from, &settings, idempotency).await;
+    }
     versions::require_for_new_cluster(app, request.version.as_deref())?;
     record::about_cluster(&request.name);
-    let mut spec = cluster_settings::checked(app, caller, &request.name, &extras.settings)?;
-    issuer::add_to_new(app, &mut spec, extras.public_issuer)?;
-    if let Some(list) = extras.allowed_addresses.filter(|list| !list.is_empty()) {
+    let mut spec = cluster_settings::checked(app, caller, &request.name, &settings)?;
+    issuer::add_to_new(app, &mut spec, request.public_issuer)?;
+    if let Some(list) = request.allowed_addresses.filter(|list| !list.is_empty()) {
         allowed_addresses::check_first(&list)?;
         spec["allowedAddresses"] = list.into();
     }
-    let version = request.version.as_deref().map(parse::version);
-    let given = [("replicas", request.replicas.map(Value::from)), ("version", version.map(Value::from)), ("network", request.network)];
-    for (name, value) in given.into_iter().filter_map(|(name, value)| Some((name, value?))) {
+    let given = [
+        ("replicas", json!(request.replicas)),
+        ("version", json!(request.version.as_deref().map(parse::version))),
+        ("network", json!(request.network)),
+        ("additionalPodCIDRs", json!(request.additional_pod_cidrs)),
+    ];
+    for (name, value) in given.into_iter().filter(|(_, value)| !value.is_null()) {
         spec[name] = value;
     }
-    if let Some(ranges) = request.additional_pod_cidrs {
-        spec["additionalPodCIDRs"] = ranges.into();
-    }
-    expiry::add_to_new(app, caller, &mut spec, extras.ttl_seconds).await?;
+    expiry::add_to_new(app, caller, &mut spec, request.ttl_seconds).await?;
     submit(caller, &request.name, spec, idempotency).await
 }
 
@@ -122,34 +99,21 @@ pub(crate) async fn submit(caller: &Caller, name: &str, spec: Value, idempotency
     made.map_err(|error| quota(caller, &error).unwrap_or_else(|| Problem::from_client("cluster", name, &error)))
 }
 
-type Accepted<T = ShownCluster> = Result<(StatusCode, Json<T>), Problem>;
-
-pub async fn create(app: State<App>, caller: Caller, headers: HeaderMap, sent: Sent<ClusterAccessRequest>) -> Accepted<PublicCluster> {
-    create_with_settings(app, caller, headers, sent.cast()).await.map(|(status, Json(shown))| (status, Json(shown.cluster)))
-}
+type Accepted = Result<(StatusCode, Json<PublicCluster>), Problem>;
 
 /// `POST /v1/clusters`
-pub(crate) async fn create_with_settings(State(app): State<App>, caller: Caller, headers: HeaderMap, sent: Sent<NewClusterRequest>) -> Accepted {
+pub async fn create(State(app): State<App>, caller: Caller, headers: HeaderMap, sent: Sent<ClusterRequest>) -> Accepted {
     let fields = body::<Value>(&sent.bytes)?;
     // Checked first, because serde's error would not name the field.
-    let network = fields.get("network").filter(|network| !network.is_null()).cloned();
-    network.iter().try_for_each(|network| check_types("network", network, &field("ClusterRequest", "network")))?;
-    let NewClusterRequest { access: ClusterAccessRequest { cluster, public_issuer, allowed_addresses }, settings, ttl_seconds, .. } = sent.read()?;
-    let ClusterRequest { name, replicas, version, network: _, additional_pod_cidrs, from, deletion_protection } = cluster;
-    let request = Create { name, replicas, version, network, additional_pod_cidrs };
-    let mut settings = settings.unwrap_or_default();
+    check_types("network", &fields["network"], &field("ClusterRequest", "network"))?;
+    let mut request = sent.read()?;
+    let settings = request.settings.get_or_insert_default();
     settings.values.retain(|_, value| !value.is_null());
     if let Some(name) = settings.values.keys().find(|name| !fields[*name].is_null()) {
         return Err(Problem::invalid(name, "is given twice; remove it from `settings`"));
     }
-    settings.values.extend(deletion_protection.map(|is_on| (DELETION_PROTECTION.setting.name.to_owned(), is_on.into())));
-    let extras = Extras { settings, public_issuer, allowed_addresses, ttl_seconds };
-    let idempotency = Idempotency::of_request(&headers, &sent.bytes)?;
-    let cluster = match from {
-        Some(from) => clone::make(&app, &caller, request, &from, extras, &idempotency).await?,
-        None => make_empty(&app, &caller, request, extras, &idempotency).await?,
-    };
-    Ok((StatusCode::ACCEPTED, Json(shown(&app, &cluster))))
+    let cluster = make(&app, &caller, request, &Idempotency::of_request(&headers, &sent.bytes)?).await?;
+    Ok((StatusCode::ACCEPTED, Json(public(&app, &cluster))))
 }
 
 /// What a refusal over the quota is to the tenant. The system control plane holds the quota, so that no two processes exceed it together.
@@ -164,18 +128,13 @@ pub(crate) fn quota(caller: &Caller, error: &ClientError) -> Option<Problem> {
 
 /// One page of the clusters that the caller has a role on.
 pub async fn all(app: &App, caller: &Caller, query: &Page) -> Result<Items<PublicCluster>, Problem> {
-    let Items { items, next } = all_shown(app, caller, query).await?;
-    Ok(Items { items: items.into_iter().map(|shown| shown.cluster).collect(), next })
-}
-
-pub(crate) async fn all_shown(app: &App, caller: &Caller, query: &Page) -> Result<Items<ShownCluster>, Problem> {
     if caller.account_role().is_none() {
         // The system's `continue` token would name a cluster that the caller must not see.
         let visible = stored(caller).await?.into_iter().filter(|cluster| caller.role_on(cluster.name()).is_some());
-        return query.cut(visible.map(|cluster| shown(app, &cluster)).collect(), |cluster| &cluster.name);
+        return query.cut(visible.map(|cluster| public(app, &cluster)).collect(), |cluster| &cluster.name);
     }
     let list: Value = caller.clusters().list(&query.options()?).await.map_err(|error| Problem::from_client("cluster", "", &error))?;
-    Ok(page(&list, |item| serde_json::from_value::<Cluster>(item.clone()).ok().map(|cluster| shown(app, &cluster))))
+    Ok(page(&list, |item| serde_json::from_value::<Cluster>(item.clone()).ok().map(|cluster| public(app, &cluster))))
 }
 
 /// All Cluster objects of the account, whatever the caller's role. The quota bounds their number.
@@ -183,22 +142,14 @@ pub(crate) async fn stored(caller: &Caller) -> Result<Vec<Cluster>, Problem> {
     caller.clusters().items(&ListOptions::default()).await.map_err(|error| Problem::from_client("cluster", "", &error))
 }
 
+/// `GET /v1/clusters`
 pub async fn list(State(app): State<App>, caller: Caller, Query(query): Query<Page>) -> Result<Json<Items<PublicCluster>>, Problem> {
     all(&app, &caller, &query).await.map(Json)
 }
 
-/// `GET /v1/clusters`
-pub(crate) async fn list_shown(State(app): State<App>, caller: Caller, Query(query): Query<Page>) -> Result<Json<Items<ShownCluster>>, Problem> {
-    all_shown(&app, &caller, &query).await.map(Json)
-}
-
-pub async fn get(app: State<App>, caller: Caller, name: Path<String>, wait: Query<Wait>) -> Result<Json<PublicCluster>, Problem> {
-    Ok(Json(get_shown(app, caller, name, wait).await?.0.cluster))
-}
-
 /// `GET /v1/clusters/{name}`
-pub(crate) async fn get_shown(app: State<App>, caller: Caller, name: Path<String>, wait: Query<Wait>) -> Result<Json<ShownCluster>, Problem> {
-    Ok(Json(shown(&app, &wait.read(&caller.clusters(), "cluster", &name).await?)))
+pub async fn get(app: State<App>, caller: Caller, name: Path<String>, wait: Query<Wait>) -> Result<Json<PublicCluster>, Problem> {
+    Ok(Json(public(&app, &wait.read(&caller.clusters(), "cluster", &name).await?)))
 }
 
 /// The caller's cluster of that name. One that the caller has no role on is not found.
@@ -219,10 +170,6 @@ impl FromRequestParts<App> for OnCluster {
         let cluster = find(&caller, &name).await.map_err(IntoResponse::into_response)?;
         Ok(Self(app.clone(), caller, cluster))
     }
-}
-
-pub async fn change(caller: &Caller, name: &str, request: Patch) -> Result<Cluster, Problem> {
-    patch_spec(caller, name, json!(ClusterPatch { replicas: request.replicas, suspended: request.suspended, ..ClusterPatch::default() })).await
 }
 
 pub(crate) async fn add_pod_cidr(caller: &Caller, name: &str, range: &str) -> Result<Cluster, Problem> {
@@ -285,26 +232,13 @@ fn order_patch(cluster: &Cluster, spec: &Value, history: &Annotation<[String]>, 
     history.set_in(json!({"metadata": {"resourceVersion": cluster.metadata.resource_version}, "spec": spec}), entries.as_slice())
 }
 
-pub async fn patch(app: State<App>, caller: Caller, name: Path<String>, sent: Sent<ClusterPatch>) -> Result<Json<PublicCluster>, Problem> {
-    Ok(Json(patch_shown(app, caller, name, sent).await?.0.cluster))
-}
-
 /// `PATCH /v1/clusters/{name}`
-pub(crate) async fn patch_shown(
-    app: State<App>,
-    caller: Caller,
-    name: Path<String>,
-    sent: Sent<ClusterPatch>,
-) -> Result<Json<ShownCluster>, Problem> {
-    Ok(Json(shown(&app, &apply_patch(&app, &caller, &name, sent.read()?).await?)))
-}
-
-pub async fn remove(caller: &Caller, name: &str) -> Result<(), Problem> {
-    remove_as_shown(caller, name, None).await
+pub async fn patch(app: State<App>, caller: Caller, name: Path<String>, sent: Sent<ClusterPatch>) -> Result<Json<PublicCluster>, Problem> {
+    Ok(Json(public(&app, &apply_patch(&app, &caller, &name, sent.read()?).await?)))
 }
 
 /// `shown` identifies the volumes that the client has shown, if it shows any.
-pub(crate) async fn remove_as_shown(caller: &Caller, name: &str, shown: Option<&str>) -> Result<(), Problem> {
+pub async fn remove(caller: &Caller, name: &str, shown: Option<&str>) -> Result<(), Problem> {
     let mut attempt = 1;
     loop {
         let cluster = find(caller, name).await?;
@@ -321,10 +255,7 @@ pub(crate) async fn remove_as_shown(caller: &Caller, name: &str, shown: Option<&
 }
 
 pub async fn delete(caller: Caller, Path(name): Path<String>, headers: HeaderMap) -> Result<StatusCode, Problem> {
-    if crate::versions::old_provider::is_caller(&headers) {
-        crate::versions::old_provider::check_deletion(&find(&caller, &name).await?)?;
-    }
-    remove_as_shown(&caller, &name, crate::node_groups::shown_in(&headers)).await?;
+    remove(&caller, &name, crate::node_groups::shown_in(&headers)).await?;
     Ok(StatusCode::ACCEPTED)
 }
 
@@ -343,14 +274,6 @@ pub(crate) fn state(cluster: &Cluster) -> ClusterState {
 pub(crate) fn ready_replicas(cluster: &Cluster) -> usize {
     // A suspended replica keeps the status that it last reported.
     cluster.status.iter().flat_map(|status| &status.members).filter(|member| member.ready && !cluster.spec.suspended).count()
-}
-
-/// [`public`] with the fields that its type cannot get.
-pub(crate) fn shown(app: &App, cluster: &Cluster) -> ShownCluster {
-    let mut shown = ShownCluster::from(public(app, cluster));
-    shown.expires_at = cluster.expires_at().filter(|_| !cluster.spec.deletion_protection).map(rfc3339);
-    shown.auto_upgraded_from = cluster.declared_version().map(|minor| minor.to_string());
-    shown
 }
 
 pub fn public(app: &App, cluster: &Cluster) -> PublicCluster {
@@ -384,5 +307,7 @@ pub fn public(app: &App, cluster: &Cluster) -> PublicCluster {
         created_at: cluster.metadata.creation_timestamp.as_ref().map(|at| at.0.to_string()),
         generation: cluster.generation(),
         resource_version: cluster.metadata.resource_version.clone(),
+        expires_at: cluster.expires_at().filter(|_| !cluster.spec.deletion_protection).map(rfc3339),
+        auto_upgraded_from: cluster.declared_version().map(|minor| minor.to_string()),
     }
 }

@@ -27,9 +27,8 @@ pub async fn get(OnCluster(app, caller, cluster): OnCluster) -> Result<Json<Main
 
 pub async fn read(app: &App, caller: &Caller, cluster: &Cluster) -> Result<Maintenance, Problem> {
     let (now, window, last) = (app.clock.now(), cluster.setting(&MAINTENANCE_WINDOW), RUN.get(&cluster.metadata));
-    let mut shown = Maintenance::default();
-    shown.window = window.as_ref().map(ToString::to_string);
-    shown.paused_until = plan::paused_until(cluster, now).map(rfc3339);
+    let paused_until = plan::paused_until(cluster, now).map(rfc3339);
+    let mut shown = Maintenance { window: window.as_ref().map(ToString::to_string), paused_until, next: None, last: None };
     let next_after = |time| window.as_ref()?.next(time).map(|occurrence| Run::of(cluster, occurrence));
     let next = match next_after(now) {
         Some(run) if last.as_ref().is_some_and(|last| (last.opens, last.closes) == (run.opens, run.closes)) => {

@@ -73,7 +73,8 @@ fn spec_fields(settings: &Settings) -> Map<String, Value> {
     }
 }
 
-pub async fn make(caller: &Caller, cluster: &str, request: Create, idempotency: &Idempotency) -> Result<NodeGroup, Problem> {
+pub async fn make(app: &App, caller: &Caller, cluster: &str, request: Create, idempotency: &Idempotency) -> Result<NodeGroup, Problem> {
+    check_offer(app, caller, request.provider.as_deref().unwrap_or_default(), &request.settings).await?;
     let owner = clusters::find(caller, cluster).await?;
     clusters::backups::require_not_deleting(&owner)?;
     check_image(caller, cluster, request.settings.image.as_deref(), "").await?;
@@ -118,27 +119,15 @@ pub(crate) fn owner_reference(owner: &fleet::Cluster) -> Value {
     json!({"apiVersion": fleet::API_VERSION, "kind": "Cluster", "name": owner.name(), "uid": owner.uid()})
 }
 
-/// [`create`], after a check of the provider's offer.
-pub(crate) async fn create_if_offered(
-    State(app): State<App>,
-    caller: Caller,
-    cluster: Path<String>,
-    headers: HeaderMap,
-    sent: Sent<NodeGroupRequest>,
-) -> Result<(StatusCode, Json<types::NodeGroup>), Problem> {
-    let request = Create::read(&sent.bytes)?;
-    check_offer(&app, &caller, request.provider.as_deref().unwrap_or_default(), &request.settings).await?;
-    create(caller, cluster, headers, sent).await
-}
-
 pub async fn create(
+    State(app): State<App>,
     caller: Caller,
     Path(cluster): Path<String>,
     headers: HeaderMap,
     sent: Sent<NodeGroupRequest>,
 ) -> Result<(StatusCode, Json<types::NodeGroup>), Problem> {
     let request = Create::read(&sent.bytes)?;
-    let group = make(&caller, &cluster, request, &Idempotency::of_request(&headers, &sent.bytes)?).await?;
+    let group = make(&app, &caller, &cluster, request, &Idempotency::of_request(&headers, &sent.bytes)?).await?;
     Ok((StatusCode::ACCEPTED, Json(public(&group))))
 }
 
@@ -171,18 +160,8 @@ pub async fn get(caller: Caller, Path((cluster, name)): Path<(String, String)>, 
     Ok(Json(public(&group.map_err(|problem| named(problem, &name))?)))
 }
 
-pub async fn change(caller: &Caller, cluster: &str, name: &str, request: &Settings) -> Result<NodeGroup, Problem> {
-    change_as_shown(caller, cluster, name, request, None).await
-}
-
 /// `shown` is the client's [`consent::shown`], if it shows volumes.
-pub(crate) async fn change_as_shown(
-    caller: &Caller,
-    cluster: &str,
-    name: &str,
-    request: &Settings,
-    shown: Option<&str>,
-) -> Result<NodeGroup, Problem> {
+pub async fn change(caller: &Caller, cluster: &str, name: &str, request: &Settings, shown: Option<&str>) -> Result<NodeGroup, Problem> {
     let object = object_name(cluster, name)?;
     let add = |path: &str, value: Value| json!({"op": "add", "path": path, "value": value});
     let fields: Vec<Value> = spec_fields(request).into_iter().map(|(field, value)| add(&format!("/spec/{field}"), value)).collect();
@@ -301,8 +280,7 @@ pub(crate) fn shown_in(headers: &HeaderMap) -> Option<&str> {
     headers.get(consent::SHOWN_HEADER).map(|value| value.to_str().unwrap_or_default())
 }
 
-/// [`patch`], after a check of the provider's offer, and with the volumes that the client has shown.
-pub(crate) async fn patch_if_offered(
+pub async fn patch(
     State(app): State<App>,
     caller: Caller,
     Path((cluster, name)): Path<(String, String)>,
@@ -315,12 +293,7 @@ pub(crate) async fn patch_if_offered(
         let group: NodeGroup = caller.node_groups().get(&object).await.map_err(|error| problem(&caller, &name, &error))?;
         check_offer(&app, &caller, &group.spec.provider, &request).await?;
     }
-    Ok(Json(public(&change_as_shown(&caller, &cluster, &name, &request, shown_in(&headers)).await?)))
-}
-
-pub async fn patch(caller: Caller, Path((cluster, name)): Path<(String, String)>, sent: Sent<Settings>) -> Result<Json<types::NodeGroup>, Problem> {
-    let group = change(&caller, &cluster, &name, &sent.read()?).await?;
-    Ok(Json(public(&group)))
+    Ok(Json(public(&change(&caller, &cluster, &name, &request, shown_in(&headers)).await?)))
 }
 
 /// Starts or cancels a roll. A machine that is launched during this call may stay, as it is new.
@@ -343,11 +316,7 @@ pub(crate) async fn cancel_roll(caller: Caller, Path((cluster, name)): Path<(Str
     set_roll(&caller, &cluster, &name, false).await.map(|_| StatusCode::ACCEPTED)
 }
 
-pub async fn remove(caller: &Caller, cluster: &str, name: &str) -> Result<(), Problem> {
-    remove_as_shown(caller, cluster, name, None).await
-}
-
-pub(crate) async fn remove_as_shown(caller: &Caller, cluster: &str, name: &str, shown: Option<&str>) -> Result<(), Problem> {
+pub async fn remove(caller: &Caller, cluster: &str, name: &str, shown: Option<&str>) -> Result<(), Problem> {
     let object = object_name(cluster, name)?;
     record_deletion(caller, |group| group.name() == object, shown).await?;
     let deleted = caller.node_groups().delete(&object, &DeleteOptions::default()).await;
@@ -355,18 +324,8 @@ pub(crate) async fn remove_as_shown(caller: &Caller, cluster: &str, name: &str, 
     Ok(())
 }
 
-pub async fn delete(caller: Caller, Path((cluster, name)): Path<(String, String)>) -> Result<StatusCode, Problem> {
-    remove(&caller, &cluster, &name).await?;
-    Ok(StatusCode::ACCEPTED)
-}
-
-/// [`delete`], with the volumes that the client has shown.
-pub(crate) async fn delete_as_shown(
-    caller: Caller,
-    Path((cluster, name)): Path<(String, String)>,
-    headers: HeaderMap,
-) -> Result<StatusCode, Problem> {
-    remove_as_shown(&caller, &cluster, &name, shown_in(&headers)).await.map(|()| StatusCode::ACCEPTED)
+pub async fn delete(caller: Caller, Path((cluster, name)): Path<(String, String)>, headers: HeaderMap) -> Result<StatusCode, Problem> {
+    remove(&caller, &cluster, &name, shown_in(&headers)).await.map(|()| StatusCode::ACCEPTED)
 }
 
 /// A group's name with a dot in it would be a group of another of the tenant's clusters.

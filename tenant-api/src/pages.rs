@@ -40,11 +40,6 @@ pub struct Sent<T> {
 }
 
 impl<T: DeserializeOwned> Sent<T> {
-    /// The same body under a schema that extends `T`.
-    pub(crate) fn cast<U>(self) -> Sent<U> {
-        Sent { bytes: self.bytes, of: PhantomData }
-    }
-
     pub fn read(&self) -> Result<T, Problem> {
         let request = body(&self.bytes)?;
         // serde would take an array for the list of a struct's fields.

@@ -88,7 +88,7 @@ pub async fn make(app: &App, from: IpAddr, request: SignUp, draw: &mut Draw) -> 
 }
 
 /// Signs up. A retry with the same `Idempotency-Key` returns the same tenant and API key.
-pub async fn sign_up_once(
+pub async fn sign_up(
     State(app): State<App>,
     ConnectInfo(peer): ConnectInfo<SocketAddr>,
     headers: HeaderMap,

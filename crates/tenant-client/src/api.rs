@@ -9,14 +9,15 @@ use http::{Method, Response};
 use http_body_util::BodyExt;
 use rustls::pki_types::CertificateDer;
 use serde_json::Value;
+use wheelhouse_base::release::Release;
 use wheelhouse_client::{Client, ClientError, HttpsTransport, ResponseBody, Target, TlsOptions, TransportError};
 use wheelhouse_pki::{certificates_from_pem, saved_certificates};
 use wheelhouse_tenant_types::parse::trim;
-use wheelhouse_tenant_types::{PageQuery, WaitQuery, consent, oauth};
+use wheelhouse_tenant_types::{PageQuery, Problem, WaitQuery, consent, oauth};
 
 use crate::download::{Download, IDLE_TIMEOUT, idle};
-use crate::error::{ApiError, Problem};
-use crate::profile::{Overrides, Profile, resolve};
+use crate::error::ApiError;
+use crate::profile::Profile;
 use crate::url::with_query;
 
 /// A single wait on the server's side, below its own limit.
@@ -38,11 +39,6 @@ pub struct Api {
 }
 
 impl Api {
-    /// With the API key of the profile that `overrides` lead to; without one the first refusal says how to get it.
-    pub fn connect(overrides: impl Into<Overrides>) -> Result<Self, ApiError> {
-        Self::with_profile(&resolve(&overrides.into())?)
-    }
-
     pub fn with_profile(profile: &Profile) -> Result<Self, ApiError> {
         let settings = |detail: String| ApiError::Settings(detail);
         if profile.endpoint.is_empty() {
@@ -59,14 +55,14 @@ impl Api {
         let roots = certificates_from_pem(&roots).into_iter().map(CertificateDer::from).collect();
         let transport = HttpsTransport::new(Target { address: address.clone(), server_name: host }, TlsOptions { roots, identity: None });
         let transport = transport.map_err(|error| settings(format!("the endpoint or its CA is not usable: {error}")))?;
-        let mut client = Client::new(Arc::new(transport)).user_agent("wheelhouse-cli");
+        let mut client = Client::new(Arc::new(transport)).user_agent(concat!("wheelhouse-cli/", env!("CARGO_PKG_VERSION")));
         if !profile.api_key.is_empty() {
             client = client.bearer(trim(&profile.api_key)).ok_or_else(|| settings("the API key contains invalid characters".into()))?;
         }
         Ok(Self { client, address })
     }
 
-    /// What the server's log calls this client.
+    /// `PROGRAM/VERSION`. The audit log shows it, and the tenant API refuses a release that is too old.
     pub fn user_agent(self, name: &'static str) -> Self {
         Self { client: self.client.user_agent(name), ..self }
     }
@@ -81,11 +77,6 @@ impl Api {
 
     pub async fn post(&self, path: &str, body: &Value) -> Result<Value, ApiError> {
         self.call(Method::POST, path, Some(body)).await
-    }
-
-    /// A POST that may be repeated: whatever `key` made once is answered again.
-    pub async fn post_once(&self, path: &str, body: &Value, key: &str) -> Result<Value, ApiError> {
-        self.once(key)?.post(path, body).await
     }
 
     /// A client that sends `key` as the idempotency key, for one POST and its retries.
@@ -184,6 +175,15 @@ impl Api {
         if problem.detail.is_empty() {
             problem.detail = format!("{} answered HTTP {status}; is that the tenant API?", self.address);
         }
+        if lacks_route_or_field(&problem) {
+            // Not a refusal: callers would take its 404 for a missing object.
+            let (address, oldest, own) = (&self.address, Release::PREVIOUS, Release::CURRENT);
+            return Err(ApiError::Answer(format!(
+                "the service at {address} is too old for this request ({}); this program is release {own} and needs {oldest} or later, \
+                 so ask the operator to upgrade the service",
+                problem.detail
+            )));
+        }
         Err(ApiError::Refused { code: status.as_u16(), problem, retry_after })
     }
 
@@ -228,13 +228,18 @@ impl Api {
                 return Ok(thing);
             }
             let Some(thing) = thing else {
-                let problem = Problem { detail: format!("{what}: it is not there"), errors: Vec::new() };
+                let problem = Problem { detail: format!("{what}: it is not there"), ..Problem::default() };
                 return Err(ApiError::Refused { code: 404, problem, retry_after: None });
             };
             progress(&thing);
             after = thing["resourceVersion"].as_str().unwrap_or_default().to_owned();
         }
     }
+}
+
+/// This client sends only what its own release knows, so such a refusal comes from an older service. Services do not report their release.
+fn lacks_route_or_field(problem: &Problem) -> bool {
+    problem.r#type.ends_with("/no-route") || problem.errors.iter().any(|error| error.field == "body" && error.message.starts_with("unknown field"))
 }
 
 fn json(body: &[u8]) -> Result<Value, ApiError> {
@@ -304,6 +309,30 @@ mod tests {
         let api = Api { client: Client::new(Arc::new(RefusesGrants)), address: "api:443".into() };
         let error = api.oauth_token(&oauth::TokenRequest::of_code("a&b=c", "v", "")).await.unwrap_err().to_string();
         assert!(error.contains("x-www-form-urlencoded") && error.contains("code=a%26b%3Dc") && !error.contains("redirect_uri"), "{error}");
+    }
+
+    struct Refuses(u16, Value);
+
+    #[async_trait::async_trait]
+    impl wheelhouse_client::Transport for Refuses {
+        async fn send(&self, _: http::Request<Bytes>) -> Result<Response<ResponseBody>, TransportError> {
+            Ok(Response::builder().status(self.0).body(wheelhouse_client::full_body(self.1.to_string())).unwrap())
+        }
+    }
+
+    #[tokio::test]
+    async fn a_missing_route_or_field_reports_an_old_service_and_a_missing_object_does_not() {
+        let failure = async |code, kind: &str, errors: Value| {
+            let problem = serde_json::json!({"type": format!("https://wheelhouse.dev/problems/{kind}"), "detail": "why", "errors": errors});
+            let api = Api { client: Client::new(Arc::new(Refuses(code, problem))), address: "api:443".into() };
+            let error = api.maintenance("shop").await.unwrap_err();
+            (error.code(), error.to_string().starts_with("the service at api:443 is too old for this request (why)"))
+        };
+        let in_body = |message: &str| serde_json::json!([{"field": "body", "message": message}]);
+        assert_eq!(failure(404, "no-route", serde_json::json!([])).await, (0, true));
+        assert_eq!(failure(422, "invalid", in_body("unknown field `ttlSeconds`")).await, (0, true));
+        assert_eq!(failure(404, "not-found", serde_json::json!([])).await, (404, false));
+        assert_eq!(failure(422, "invalid", in_body("must be a JSON object")).await, (422, false));
     }
 
     #[tokio::test]

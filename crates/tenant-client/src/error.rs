@@ -1,18 +1,6 @@
-//! What a call can end in, and the problem documents that refusals carry.
+//! What a call can end in.
 
-use serde::Deserialize;
-pub use wheelhouse_tenant_types::FieldProblem;
-
-/// A refusal's RFC 9457 document, as far as clients act on it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
-pub struct Problem {
-    /// For people.
-    #[serde(default)]
-    pub detail: String,
-    /// Which fields of the request are wrong; empty where none is to blame.
-    #[serde(default)]
-    pub errors: Vec<FieldProblem>,
-}
+use wheelhouse_tenant_types::Problem;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ApiError {

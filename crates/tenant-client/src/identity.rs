@@ -2,16 +2,16 @@
 
 use serde_json::json;
 use wheelhouse_tenant_types::{
-    Cluster, ClusterAccessRequest, ClusterToken, Connection, Identity, IdentityProvider, IdentityProviderRequest, IssuedCredentials, Member,
-    MemberRequest, NewApiKey, ProviderTest, ProviderTestRequest, ProviderWarnings, RoleKeyRequest, Settings, SettingsPatch, UserQuery, oauth,
+    Cluster, ClusterToken, Connection, Identity, IdentityProvider, IdentityProviderRequest, IssuedCredentials, Member, MemberRequest, ProviderTest,
+    ProviderTestRequest, ProviderWarnings, Settings, SettingsPatch, UserQuery, oauth,
 };
 
-use crate::routes::{API_KEYS, All, CLUSTERS, One, of_cluster};
+use crate::routes::{API_KEYS, All, One, of_cluster};
 use crate::url::{form, item, with_query};
 use crate::{Api, ApiError, Reply};
 
 const WHOAMI: &str = "/v1/whoami";
-pub(crate) const SETTINGS: &str = "/v1/settings";
+const SETTINGS: &str = "/v1/settings";
 const MEMBERS: &str = "/v1/members";
 const PROVIDERS: &str = "/v1/identity-providers";
 
@@ -41,11 +41,6 @@ impl Api {
     /// Revokes the key of this client.
     pub async fn log_out(&self) -> Result<(), ApiError> {
         self.delete(WHOAMI).await
-    }
-
-    /// [`Api::create_api_key`] with a role or a lifetime.
-    pub async fn create_role_key(&self, request: &RoleKeyRequest) -> One<NewApiKey> {
-        self.create(API_KEYS, request).await
     }
 
     /// The working credentials that stem from a user, or those of the whole account.
@@ -121,11 +116,6 @@ impl Api {
 
 /// Access to clusters.
 impl Api {
-    /// [`Api::create_cluster`] with an address list, or a choice about the public issuer.
-    pub async fn create_cluster_with_access(&self, request: &ClusterAccessRequest) -> One<Cluster> {
-        self.create(CLUSTERS, request).await
-    }
-
     pub async fn create_cluster_token(&self, cluster: &str) -> One<ClusterToken> {
         self.create(&of_cluster(cluster, "/tokens")?, &json!({})).await
     }

@@ -5,7 +5,7 @@
 //!                                                                          \-> ApiError: refused (with its problem document), unreachable, …
 //! ```
 //!
-//! [`Api`] has a typed call for each route, which escapes names. Its untyped calls, such as [`Api::get`], send a path as it is.
+//! [`Api`] has a typed call for each route that the two use, which escapes names. Its untyped calls, such as [`Api::get`], send a path as it is.
 
 mod agents;
 mod api;
@@ -13,25 +13,20 @@ mod audit;
 mod destinations;
 mod download;
 mod error;
-mod health;
 mod identity;
 mod notifications;
 mod profile;
 mod reply;
 mod restore;
-mod network;
 mod routes;
 mod upgrade;
-mod unattended;
 mod url;
 
 pub use api::Api;
 pub use download::Download;
-pub use error::{ApiError, FieldProblem, Problem};
-pub use health::is_settled_but_degraded;
+pub use error::ApiError;
 pub use profile::{Config, Overrides, Profile, ProfileError, resolve};
 pub use reply::Reply;
-pub use restore::load_failure;
 pub use types::parse::duration;
 pub use url::with_query;
 pub use wheelhouse_client::use_proxy_from_environment;

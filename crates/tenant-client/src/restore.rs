@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use serde_json::Value;
 use wheelhouse_tenant_types::{Cluster, ClusterState, RestorePhase};
 
 use crate::{Api, ApiError, Reply};
@@ -26,18 +25,6 @@ impl Api {
             _ => Ok(cluster),
         }
     }
-
-    /// [`Api::follow_restore`] without types.
-    pub async fn restored(&self, accepted: &Value, limit: Duration, mut progress: impl FnMut(&Value)) -> Result<Value, ApiError> {
-        let accepted = Reply::<Cluster>::decode(accepted.clone())?;
-        Ok(self.follow_restore(&accepted, limit, |cluster| progress(&cluster.json)).await?.json)
-    }
-}
-
-/// [`Cluster::load_failure`] without types.
-pub fn load_failure(cluster: &Value) -> Option<&str> {
-    let failed = cluster["conditions"].as_array()?.iter().find(|condition| condition["reason"] == "RestoreFailed")?;
-    Some(failed["message"].as_str().unwrap_or_default())
 }
 
 /// `None` while the restore `id` runs.

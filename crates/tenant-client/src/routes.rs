@@ -1,17 +1,18 @@
-//! One typed call for each route of the tenant API. Lists return all their pages. Use [`Api::once`] for a POST that may be repeated.
+//! The typed calls for the account, clusters, node groups and backups. Lists return all their pages. Use [`Api::once`] for a POST that may be repeated.
 
 use std::time::Duration;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use wheelhouse_tenant_types::offer::Offers;
 use wheelhouse_tenant_types::{
     ApiKey, ApiKeyRequest, Backup, Cluster, ClusterPatch, ClusterRequest, Credential, CredentialRequest, DeletedCluster, DiffQuery, ExportQuery,
     Import, ImportAttempt, ImportBatch, ImportReport, ImportRequest, ImportStart, MonthQuery, MonthlyUsage, NewApiKey, NewKubeconfig, NewNodeToken,
-    NewTenant, NodeGroup, NodeGroupPatch, NodeGroupRequest, NodeTokenRequest, Providers, RestoreObjectsRequest, RestoreRequest, RestoredObjects,
-    SettingValues, SignUp, Tenant, UndeleteRequest, UndoRequest, UpgradeRequest, UpgradeResult, Usage, Versions,
+    NewTenant, NodeGroup, NodeGroupPatch, NodeGroupRequest, NodeTokenRequest, RestoreObjectsRequest, RestoreRequest, RestoredObjects, SettingValues,
+    SignUp, Tenant, UndeleteRequest, UndoRequest, UpgradeRequest, UpgradeResult, Versions,
 };
-use wheelhouse_tenant_types::{CopyVolumesRequest, RestoreVolumesRequest, VolumeBackups, VolumeCopies};
+use wheelhouse_tenant_types::{CopyVolumesRequest, ExtendRequest, Maintenance, NetworkPaths, RestoreVolumesRequest, VolumeBackups, VolumeCopies};
 
 use crate::url::{item, with_query};
 use crate::{Api, ApiError, Download, Reply};
@@ -21,7 +22,7 @@ pub(crate) type All<T> = Result<Vec<Reply<T>>, ApiError>;
 
 const ACCOUNT: &str = "/v1/tenants/me";
 pub(crate) const API_KEYS: &str = "/v1/api-keys";
-pub(crate) const CLUSTERS: &str = "/v1/clusters";
+const CLUSTERS: &str = "/v1/clusters";
 const DELETED_CLUSTERS: &str = "/v1/deleted-clusters";
 
 pub(crate) fn of_cluster(name: &str, rest: &str) -> Result<String, ApiError> {
@@ -34,30 +35,16 @@ fn of_group(cluster: &str, name: &str) -> Result<String, ApiError> {
 
 /// The service and the account.
 impl Api {
-    /// Succeeds if the process serves.
-    pub async fn healthz(&self) -> Result<(), ApiError> {
-        self.text("/healthz").await.map(drop)
-    }
-
-    /// Succeeds if it also reaches the system cluster.
+    /// Succeeds if the tenant API reaches the system cluster.
     pub async fn readyz(&self) -> Result<(), ApiError> {
         self.text("/readyz").await.map(drop)
-    }
-
-    pub async fn openapi(&self) -> Result<Value, ApiError> {
-        self.get("/openapi.json").await
     }
 
     pub async fn versions(&self) -> One<Versions> {
         self.read("/v1/versions").await
     }
 
-    pub async fn providers(&self) -> One<Providers> {
-        self.read("/v1/providers").await
-    }
-
-    /// Like [`Api::providers`], with their types and images.
-    pub async fn provider_offers(&self) -> One<wheelhouse_tenant_types::offer::Offers> {
+    pub async fn providers(&self) -> One<Offers> {
         self.read("/v1/providers").await
     }
 
@@ -97,11 +84,6 @@ impl Api {
         self.create(CLUSTERS, request).await
     }
 
-    /// [`Api::create_cluster`] with all that a new cluster can have.
-    pub async fn create_cluster_with_settings(&self, request: &wheelhouse_tenant_types::NewClusterRequest) -> One<Cluster> {
-        self.create(CLUSTERS, request).await
-    }
-
     pub async fn clusters(&self) -> All<Cluster> {
         self.read_all(CLUSTERS).await
     }
@@ -133,6 +115,22 @@ impl Api {
         Reply::decode(self.patch(&of_cluster(name, "/settings")?, &json!(changes)).await?)
     }
 
+    /// Gives a cluster a new time to live.
+    pub async fn extend_cluster(&self, name: &str, request: &ExtendRequest) -> One<Cluster> {
+        self.create(&of_cluster(name, "/extend")?, request).await
+    }
+
+    /// What the cluster's next maintenance window will do, and what the last one did.
+    pub async fn maintenance(&self, name: &str) -> One<Maintenance> {
+        self.read(&of_cluster(name, "/maintenance")?).await
+    }
+
+    /// How the cluster's nodes reach each other, or one node each of the others.
+    pub async fn paths(&self, cluster: &str, node: Option<&str>) -> One<NetworkPaths> {
+        let query = Vec::from_iter(node.map(|node| ("node", node.to_owned())));
+        self.read(&with_query(&of_cluster(cluster, "/paths")?, &query)).await
+    }
+
     pub async fn delete_cluster(&self, name: &str) -> Result<(), ApiError> {
         self.delete(&of_cluster(name, "")?).await
     }
@@ -157,10 +155,6 @@ impl Api {
     /// Checks and orders a rollback. [`Api::follow_upgrade`] waits for it.
     pub async fn rollback(&self, cluster: &str, request: &UpgradeRequest) -> One<UpgradeResult> {
         self.create(&of_cluster(cluster, "/rollback")?, request).await
-    }
-
-    pub async fn usage(&self, cluster: &str) -> One<Usage> {
-        self.read(&of_cluster(cluster, "/usage")?).await
     }
 
     pub async fn create_kubeconfig(&self, cluster: &str, request: &CredentialRequest) -> One<NewKubeconfig> {

@@ -1,9 +1,10 @@
 //! Paths and queries. What a user typed becomes one segment or one value, and never syntax.
 
 use wheelhouse_meta::uri::escape;
+use wheelhouse_tenant_types::Problem;
 pub(crate) use wheelhouse_tenant_types::url::form;
 
-use crate::{ApiError, Problem};
+use crate::ApiError;
 
 /// The longest name of a Kubernetes object.
 const MAX_NAME: usize = 253;
@@ -14,7 +15,7 @@ const MAX_NAME: usize = 253;
 /// proxies resolve `..` and `%2F`.
 pub fn item(collection: &str, what: &str, name: &str) -> Result<String, ApiError> {
     if matches!(name, "" | "." | "..") || name.contains(['/', '%']) || name.len() > MAX_NAME {
-        let problem = Problem { detail: format!("{what} {name:?} not found"), errors: Vec::new() };
+        let problem = Problem { detail: format!("{what} {name:?} not found"), ..Problem::default() };
         return Err(ApiError::Refused { code: 404, problem, retry_after: None });
     }
     Ok(format!("{collection}/{}", escape(name)))

@@ -104,33 +104,17 @@ impl Scope {
     fn or_unknown<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         Ok(serde_json::from_value(Value::deserialize(deserializer)?).unwrap_or(Self::Unknown))
     }
-
-    /// Release 0.1.0 refuses the field.
-    fn is_account(&self) -> bool {
-        *self == Self::Account
-    }
 }
 
 /// An API key to create.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(default, deny_unknown_fields)]
+#[serde(default, deny_unknown_fields, rename_all = "camelCase")]
 pub struct ApiKeyRequest {
     /// What the key is for.
     #[schema(max_length = 256)]
     pub description: String,
     /// `account`, the default, is for the REST API and the console. `kubernetes` only gives access to Cluster and NodeGroup objects.
-    #[serde(skip_serializing_if = "Scope::is_account")]
     pub scope: Scope,
-}
-
-/// An API key to create.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase", from = "FlatKeyRequest")]
-#[schema(as = ApiKeyRequest)]
-pub struct RoleKeyRequest {
-    #[serde(flatten)]
-    #[schema(inline)]
-    pub key: ApiKeyRequest,
     /// Defaults to `owner`, and for the scope `kubernetes` to `admin`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<foreign::Role>)]
@@ -142,23 +126,10 @@ pub struct RoleKeyRequest {
     /// Lifetime. Defaults to the account's `maxCredentialDays`; without that, the key does not expire.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ttl_seconds: Option<u64>,
-}
-
-/// How a `RoleKeyRequest` is read. With `flatten`, the error for an unknown field would not list the valid ones.
-#[derive(Default, Deserialize)]
-#[serde(default, deny_unknown_fields, rename_all = "camelCase", expecting = "struct ApiKeyRequest")]
-struct FlatKeyRequest {
-    description: String,
-    scope: Scope,
-    role: Option<Role>,
-    clusters: Option<Vec<String>>,
-    ttl_seconds: Option<u64>,
-}
-
-impl From<FlatKeyRequest> for RoleKeyRequest {
-    fn from(FlatKeyRequest { description, scope, role, clusters, ttl_seconds }: FlatKeyRequest) -> Self {
-        Self { key: ApiKeyRequest { description, scope }, role, clusters, ttl_seconds }
-    }
+    /// Every cluster that the key creates or extends gets a time to live of at most this long. Defaults to the maximum of the calling key.
+    #[serde(rename = "maxClusterTTLSeconds", skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 60, maximum = 2_592_000)]
+    pub max_cluster_ttl_seconds: Option<u64>,
 }
 
 /// An API key, without its secret.
@@ -202,6 +173,10 @@ pub struct ApiKey {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(format = DateTime, nullable = false)]
     pub last_used_at: Option<String>,
+    /// The longest time to live of the clusters that it creates or extends. Absent if there is no limit.
+    #[serde(rename = "maxClusterTTLSeconds", skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub max_cluster_ttl_seconds: Option<u64>,
 }
 
 /// A new API key.

@@ -9,7 +9,6 @@ use crate::words::open_enum;
 /// The agents of a cluster's nodes.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Agents {
     /// The builds that all of the cluster's ready hosts offer, one for each architecture.
     pub builds: Vec<AgentBuild>,
@@ -24,7 +23,6 @@ pub struct Agents {
 /// A build of `wheelhouse-node`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct AgentBuild {
     /// As `uname -m` prints it.
     pub architecture: String,
@@ -39,7 +37,6 @@ pub struct AgentBuild {
 /// The agent of one node.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct NodeAgent {
     /// Name of the node.
     pub name: String,
@@ -55,14 +52,12 @@ pub struct NodeAgent {
 
 open_enum! {
     /// How a node's agent compares with the offered build.
-    #[non_exhaustive]
     AgentState { Current, Outdated, Unchecked, Trial, Manual }
 }
 
 /// An upgrade of agents.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct AgentUpgrade {
     /// ID of the upgrade.
     pub id: String,
@@ -75,19 +70,11 @@ pub struct AgentUpgrade {
 /// An upgrade of agents to start.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct AgentUpgradeRequest {
     /// How long the new build must work before a node keeps it. Defaults to 60.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1, maximum = 600)]
     pub trial_seconds: Option<u32>,
-}
-
-impl AgentUpgradeRequest {
-    /// `None` takes the default.
-    pub fn with_trial_seconds(trial_seconds: Option<u32>) -> Self {
-        Self { trial_seconds }
-    }
 }
 
 impl Agents {

@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use wheelhouse_base::release::Release;
 use wheelhouse_base::{Timestamp, rfc3339};
 use wheelhouse_kinds::fleet::cluster::settings::{ClusterSettings, Record, Typed, table};
 use wheelhouse_kinds::fleet::{Annotation, Host, annotations};
@@ -47,7 +48,6 @@ const HEARTBEAT: Annotation<Heartbeat> = annotations::MACHINE.of();
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Offer {
     /// What all hosts offer.
     pub builds: Vec<AgentBuild>,
@@ -67,7 +67,6 @@ pub struct Offer {
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Failure {
     /// The cluster's ID.
     pub cluster: String,
@@ -75,7 +74,7 @@ pub struct Failure {
     digests: Vec<String>,
 }
 
-/// The builds that all hosts offer. `None` while a host's build does not report them.
+/// The builds that all hosts offer. `None` while a host has not reported them.
 pub fn common<'a>(hosts: impl IntoIterator<Item = &'a Host>) -> Option<Vec<AgentBuild>> {
     let reported = hosts.into_iter().filter_map(|host| {
         let incarnation = &host.status.as_ref()?.incarnation;
@@ -179,7 +178,6 @@ impl Offer {
 
 /// An [`Order`] of a maintenance window, which never downgrades an agent.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct WindowOrder {
     #[serde(flatten)]
     pub order: Order,
@@ -199,7 +197,7 @@ impl WindowOrder {
         let Some((report, build)) = node.report.as_ref().and_then(|report| Some((report, report.build_in(&self.order.builds)?))) else {
             return false;
         };
-        let is_later_release = release(&report.version).zip(release(&build.version)).is_some_and(|(has, ordered)| has > ordered);
+        let is_later_release = Release::parse(&report.version).zip(Release::parse(&build.version)).is_some_and(|(has, ordered)| has > ordered);
         let is_later_version = report.version != build.version && self.newer.contains(&report.version);
         report.order != self.order.id && (is_later_release || is_later_version || self.newer.contains(&report.sha256))
     }
@@ -207,11 +205,6 @@ impl WindowOrder {
     pub fn upgrades(&self, node: &AgentNode) -> bool {
         node.is_ready && matches!(node.state(&self.order.builds).0, AgentState::Outdated | AgentState::Unchecked) && !self.spares(node)
     }
-}
-
-/// The numbers of `0.5.0 (commit abc)`.
-fn release(version: &str) -> Option<Vec<u64>> {
-    version.split([' ', '-', '+']).next()?.split('.').map(|number| number.parse().ok()).collect()
 }
 
 #[cfg(test)]
@@ -234,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn one_host_without_the_build_withdraws_it_and_an_older_host_makes_it_unknown() {
+    fn one_host_without_the_build_withdraws_it_and_a_starting_host_makes_it_unknown() {
         let host = |agents: Value, reporter: &str| -> Host {
             let heartbeat = json!({"incarnation": reporter, "agents": agents}).to_string();
             serde_json::from_value(json!({"metadata": {"annotations": {HEARTBEAT.key: heartbeat}}, "status": {"incarnation": "now"}})).unwrap()

@@ -318,7 +318,7 @@ impl ObjectRef {
     }
 }
 
-impl crate::AuthoredChange {
+impl crate::Change {
     /// Each author once, with the latest last. Empty if none is known.
     pub fn author_names(&self) -> String {
         let mut names: Vec<String> = Vec::new();

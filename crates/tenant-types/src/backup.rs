@@ -41,7 +41,6 @@ pub struct Diff {
     #[schema(value_type = foreign::Point)]
     pub to: Point,
     /// The objects that differ.
-    #[schema(value_type = Vec<AuthoredChange>)]
     pub changes: Vec<Change>,
 }
 
@@ -61,28 +60,9 @@ pub struct ObjectName {
     pub name: String,
 }
 
-/// An object that differs between two moments.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct Change {
-    /// What happened to the object.
-    pub change: ChangeKind,
-    #[serde(flatten)]
-    pub object: ObjectName,
-    /// The field managers whose entries changed.
-    #[serde(default)]
-    pub by: Vec<String>,
-    /// The object at `from`.
-    #[schema(value_type = Option<Object>)]
-    pub before: Option<Value>,
-    /// The object at `to`.
-    #[schema(value_type = Option<Object>)]
-    pub after: Option<Value>,
-}
-
 /// An object that differs between two moments, and who wrote it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[schema(as = Change)]
-pub struct AuthoredChange {
+pub struct Change {
     /// What happened to the object.
     pub change: ChangeKind,
     #[serde(flatten)]
@@ -167,7 +147,6 @@ pub struct RestoreObjectsRequest {
 /// An update or a deletion to reverse, from its audit event. Later writes are kept.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct UndoRequest {
     /// The event's `auditID`.
     pub request: String,
@@ -182,12 +161,6 @@ pub struct UndoRequest {
     /// Reports what would happen and changes nothing.
     #[serde(default)]
     pub dry_run: bool,
-}
-
-impl UndoRequest {
-    pub fn new(request: &str, revision: u64) -> Self {
-        Self { request: request.to_owned(), revision, ..Self::default() }
-    }
 }
 
 /// The outcome of a restore of objects.
@@ -228,6 +201,9 @@ open_enum! {
 pub struct DeletedClusters {
     /// Newest first.
     pub items: Vec<DeletedCluster>,
+    /// Token for the next page. Absent on the last page.
+    #[serde(rename = "continue", skip_serializing_if = "Option::is_none")]
+    pub next: Option<String>,
 }
 
 /// A deleted cluster.

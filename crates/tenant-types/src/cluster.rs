@@ -34,16 +34,6 @@ pub struct ClusterRequest {
     /// Refuses to delete the cluster, and its account, until this is turned off.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub deletion_protection: Option<bool>,
-}
-
-/// A cluster to create.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase", try_from = "FlatClusterRequest")]
-#[schema(as = ClusterRequest)]
-pub struct ClusterAccessRequest {
-    #[serde(flatten)]
-    #[schema(inline)]
-    pub cluster: ClusterRequest,
     /// Publishes the keys of service account tokens, so that clouds and Vault can trust them. On by default if the service has a public issuer.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub public_issuer: Option<bool>,
@@ -51,75 +41,19 @@ pub struct ClusterAccessRequest {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(max_items = 64)]
     pub allowed_addresses: Option<Vec<String>>,
-}
-
-/// A cluster to create.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields, from = "FlatClusterRequest")]
-#[schema(as = ClusterRequest)]
-#[non_exhaustive]
-pub struct NewClusterRequest {
-    #[serde(flatten)]
-    #[schema(inline)]
-    pub access: ClusterAccessRequest,
     /// Settings by name, which are stored together with the cluster. A clone inherits some of those that are omitted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub settings: Option<SettingValues>,
     /// Time to live, after which the cluster is deleted with all its volumes. Defaults to the account's `defaultClusterTTLSeconds`, unless
     /// the cluster has deletion protection or the setting `expiresAt`.
-    #[serde(rename = "ttlSeconds", skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 60, maximum = 2_592_000)]
     pub ttl_seconds: Option<u64>,
 }
 
-impl NewClusterRequest {
-    /// Omits empty settings, because an older service refuses the field.
-    pub fn new(access: ClusterAccessRequest, settings: SettingValues) -> Self {
-        Self { access, settings: (!settings.values.is_empty()).then_some(settings), ttl_seconds: None }
-    }
-}
-
-/// How the two requests above are read. With `flatten`, the error for an unknown field would not list the valid ones.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "camelCase", expecting = "struct ClusterRequest")]
-struct FlatClusterRequest {
-    name: String,
-    replicas: Option<i64>,
-    version: Option<String>,
-    network: Option<NetworkRequest>,
-    #[serde(rename = "additionalPodCIDRs")]
-    additional_pod_cidrs: Option<Vec<String>>,
-    from: Option<CloneSource>,
-    deletion_protection: Option<bool>,
-    public_issuer: Option<bool>,
-    allowed_addresses: Option<Vec<String>>,
-    settings: Option<SettingValues>,
-    ttl_seconds: Option<u64>,
-}
-
-impl From<FlatClusterRequest> for NewClusterRequest {
-    fn from(flat: FlatClusterRequest) -> Self {
-        let FlatClusterRequest { name, replicas, version, network, additional_pod_cidrs, from, deletion_protection, .. } = flat;
-        let cluster = ClusterRequest { name, replicas, version, network, additional_pod_cidrs, from, deletion_protection };
-        let access = ClusterAccessRequest { cluster, public_issuer: flat.public_issuer, allowed_addresses: flat.allowed_addresses };
-        Self { access, settings: flat.settings, ttl_seconds: flat.ttl_seconds }
-    }
-}
-
-impl TryFrom<FlatClusterRequest> for ClusterAccessRequest {
-    type Error = &'static str;
-
-    fn try_from(flat: FlatClusterRequest) -> Result<Self, Self::Error> {
-        match flat {
-            FlatClusterRequest { settings: Some(_), .. } => Err("unknown field `settings`"),
-            FlatClusterRequest { ttl_seconds: Some(_), .. } => Err("unknown field `ttlSeconds`"),
-            flat => Ok(NewClusterRequest::from(flat).access),
-        }
-    }
-}
-
 /// The address ranges of a new cluster. Loopback and multicast ranges are refused.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
 pub struct NetworkRequest {
     /// IPv4 CIDR for pods, /8 to /23. Each node gets a /24. Defaults to `10.244.0.0/16`.
     #[serde(rename = "podCIDR", skip_serializing_if = "Option::is_none")]
@@ -184,6 +118,15 @@ impl ClusterPatch {
         }
         Ok(Self { additional_pod_cidrs: Some(ranges), ..Self::default() })
     }
+}
+
+/// A new time to live.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub struct ExtendRequest {
+    /// Counted from now. The cluster is then deleted with all its volumes.
+    #[schema(minimum = 60, maximum = 2_592_000)]
+    pub ttl_seconds: u64,
 }
 
 /// A hosted Kubernetes control plane.
@@ -251,6 +194,14 @@ pub struct Cluster {
     /// Changes with every update. Pass it as `after` to wait for the next one.
     #[schema(nullable = false)]
     pub resource_version: Option<String>,
+    /// When the cluster is deleted with all its volumes. Absent if it has no time to live.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime, nullable = false)]
+    pub expires_at: Option<String>,
+    /// The version that you last chose, if a maintenance window has since upgraded the cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub auto_upgraded_from: Option<String>,
 }
 
 impl Cluster {

@@ -31,7 +31,6 @@ const MAX_NAME_BYTES: usize = 20 * 1024;
 /// A machine with volumes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Holder {
     pub node: String,
     /// Names of PersistentVolumes, or one digest of them if they are too many.
@@ -43,7 +42,6 @@ pub struct Holder {
 /// What the controller last found on a group's machines.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Inventory {
     pub holders: Vec<Holder>,
     /// The [`retention`](crate::group_volumes::retention) of each retained machine, by its ID.
@@ -56,7 +54,6 @@ pub struct Inventory {
 /// What a group's users have given up, and the controller has not removed yet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Consent {
     /// Whether `removals` are for a deletion of the group or its cluster, and not for `size`.
     pub deletion: bool,
@@ -73,7 +70,6 @@ pub struct Consent {
 
 /// A user's request that may cost data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Request<'a> {
     /// The new size. One above the group's present size only takes consent back.
     Size(i64),

@@ -32,49 +32,10 @@ pub struct ImportRequest {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<foreign::KubernetesVersion>)]
     pub version: Option<String>,
-}
-
-/// A cluster to import. The same request returns the same cluster.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields, from = "FlatImportRequest")]
-#[schema(as = ImportRequest)]
-#[non_exhaustive]
-pub struct NewImportRequest {
-    #[serde(flatten)]
-    #[schema(inline)]
-    pub import: ImportRequest,
     /// Makes the cluster dual-stack, as the setting of this name does.
     #[serde(rename = "ipv6CIDRs", skip_serializing_if = "Option::is_none")]
     #[schema(max_items = 2)]
     pub ipv6_cidrs: Option<Vec<String>>,
-}
-
-impl NewImportRequest {
-    pub fn new(import: ImportRequest, ipv6_cidrs: Option<Vec<String>>) -> Self {
-        Self { import, ipv6_cidrs }
-    }
-}
-
-/// With `flatten`, the error for an unknown field would not list the valid ones.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields, expecting = "struct ImportRequest")]
-struct FlatImportRequest {
-    name: String,
-    replicas: Option<i64>,
-    network: Option<Network>,
-    #[serde(rename = "additionalPodCIDRs")]
-    additional_pod_cidrs: Option<Vec<String>>,
-    issuer: Option<String>,
-    keys: Option<ImportKeys>,
-    version: Option<String>,
-    #[serde(rename = "ipv6CIDRs")]
-    ipv6_cidrs: Option<Vec<String>>,
-}
-
-impl From<FlatImportRequest> for NewImportRequest {
-    fn from(FlatImportRequest { name, replicas, network, additional_pod_cidrs, issuer, keys, version, ipv6_cidrs }: FlatImportRequest) -> Self {
-        Self::new(ImportRequest { name, replicas, network, additional_pod_cidrs, issuer, keys, version }, ipv6_cidrs)
-    }
 }
 
 /// The keys of the cluster to import, as PEM.

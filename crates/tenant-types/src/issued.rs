@@ -6,7 +6,6 @@ use utoipa::{IntoParams, ToSchema};
 /// Selects credentials by their creator.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
-#[non_exhaustive]
 pub struct CreatorQuery {
     /// A user with the provider's prefix, or `key:` and a key's ID. Defaults to everybody.
     pub user: Option<String>,
@@ -15,7 +14,6 @@ pub struct CreatorQuery {
 /// A user's logins, the credentials that they created, and those that these created in turn.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct IssuedCredentials {
     /// The credentials that still work.
     pub items: Vec<IssuedCredential>,
@@ -27,12 +25,14 @@ pub struct IssuedCredentials {
     pub unattributed: Vec<IssuedCredential>,
     /// What could not be read or revoked, and why. Repeat the request when that is resolved.
     pub failures: Vec<String>,
+    /// Token for the next page. Absent on the last page. `limit` counts `items`, `kept` and `unattributed` together.
+    #[serde(rename = "continue", skip_serializing_if = "Option::is_none")]
+    pub next: Option<String>,
 }
 
 /// A credential of any kind, without its secret.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct IssuedCredential {
     /// `login`, `API key`, `kubeconfig`, `node token`, `service account token`, `token Secret`,
     /// `certificate`, `certificate request`, `binding` or `anonymous access`.

@@ -15,7 +15,6 @@ const BLANKS: &str = "endpoint='' server_name='' ca_hash='' ca='' offered=''";
 /// A shell script that installs the agent on a machine, and joins it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct JoinScript {
     /// Run it as root, with a node token in `WHEELHOUSE_NODE_TOKEN`. Its arguments go to `wheelhouse-node join`.
     pub script: String,

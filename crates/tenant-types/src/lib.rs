@@ -8,9 +8,7 @@
 
 mod account;
 mod agent;
-#[doc(hidden)]
 pub mod agent_offer;
-#[doc(hidden)]
 pub mod agent_protocol;
 mod audit;
 mod backup;
@@ -18,7 +16,6 @@ mod cluster;
 pub mod consent;
 mod credential;
 mod destination;
-mod expiry;
 mod foreign;
 pub mod group_volumes;
 mod identity_provider;
@@ -27,10 +24,8 @@ mod issued;
 mod join_script;
 mod list;
 mod maintenance;
-#[doc(hidden)]
 pub mod maintenance_plan;
 mod member;
-#[doc(hidden)]
 pub mod mesh;
 mod monthly_usage;
 mod node_group;
@@ -41,7 +36,6 @@ pub mod parse;
 mod paths;
 mod problem;
 mod query;
-#[doc(hidden)]
 pub mod releases;
 pub mod scaling;
 mod setting_values;
@@ -61,36 +55,33 @@ pub use wheelhouse_kinds::fleet::cluster::backup::RestorePhase;
 pub use wheelhouse_kinds::fleet::cluster::settings::Setting;
 pub use wheelhouse_kinds::fleet::limits::Usage as LimitUsage;
 
-pub use account::{ApiKey, ApiKeyRequest, FirstApiKey, NewApiKey, NewTenant, Quota, RoleKeyRequest, Scope, SignUp, Tenant};
+pub use account::{ApiKey, ApiKeyRequest, FirstApiKey, NewApiKey, NewTenant, Quota, Scope, SignUp, Tenant};
 pub use agent::{AgentBuild, AgentState, AgentUpgrade, AgentUpgradeRequest, Agents, NodeAgent};
 pub use audit::{AuditEvent, AuditPage, AuditPolicy, AuditPolicyRequest, AuditQuery, ISSUED_BY_GROUP};
 pub use backup::{
-    Author, AuthoredChange, Backup, Change, ChangeKind, DeletedCluster, DeletedClusters, Diff, Export, ObjectName, RestoreAction,
-    RestoreObjectsRequest, RestoreRequest, RestoredObject, RestoredObjects, UndeleteRequest, UndoRequest,
+    Author, Backup, Change, ChangeKind, DeletedCluster, DeletedClusters, Diff, Export, ObjectName, RestoreAction, RestoreObjectsRequest,
+    RestoreRequest, RestoredObject, RestoredObjects, UndeleteRequest, UndoRequest,
 };
 pub use cluster::{
-    CloneSource, Cluster, ClusterAccessRequest, ClusterPatch, ClusterRequest, ClusterState, Network, NetworkRequest, NewClusterRequest, Restore,
-    Usage, UsageSample, Version, Versions,
+    CloneSource, Cluster, ClusterPatch, ClusterRequest, ClusterState, ExtendRequest, Network, NetworkRequest, Restore, Usage, UsageSample, Version,
+    Versions,
 };
 pub use credential::{ClusterToken, Connection, Credential, CredentialRequest, NewKubeconfig, NewNodeToken, NodeTokenRequest};
 pub use destination::{
     Destination, DestinationRequest, DestinationState, DestinationStatus, DestinationTest, OtlpRequest, OtlpTarget, S3Request, S3Target,
     WebhookRequest, WebhookTarget,
 };
-pub use expiry::{AccountSettings, AccountSettingsPatch, ExtendRequest, LimitedKey, LimitedKeyRequest, ShownCluster};
 pub use identity_provider::{
     IdentityProvider, IdentityProviderRequest, Preset, ProviderLogin, ProviderLoginRequest, ProviderTest, ProviderTestRequest, ProviderWarnings,
 };
-pub use import::{Import, ImportAttempt, ImportBatch, ImportKeys, ImportRecord, ImportReport, ImportRequest, ImportStart, NewImportRequest};
+pub use import::{Import, ImportAttempt, ImportBatch, ImportKeys, ImportRecord, ImportReport, ImportRequest, ImportStart};
 pub use issued::{CreatorQuery, IssuedCredential, IssuedCredentials};
 pub use join_script::JoinScript;
-pub use list::{ApiKeyList, ClusterList, CredentialList, Items, NodeGroupList};
+pub use list::Items;
 pub use maintenance::{Maintenance, MaintenanceRun, MaintenanceTask, TaskName, TaskState};
 pub use member::{Grant, Identity, Member, MemberRequest, Settings, SettingsPatch};
 pub use monthly_usage::{MeteredCluster, MonthQuery, MonthlyUsage, UsageHours};
-pub use node_group::{
-    Blocker, Instance, InstanceState, JoinFailure, NodeGroup, NodeGroupPatch, NodeGroupRequest, NodeGroupState, Provider, Providers,
-};
+pub use node_group::{Blocker, Instance, InstanceState, JoinFailure, NodeGroup, NodeGroupPatch, NodeGroupRequest, NodeGroupState};
 pub use notification::Notification;
 pub use paths::{NetworkPaths, NodePaths, PathCounts, PathKind, PathsQuery, PeerPath};
 pub use problem::{FieldProblem, Problem};
@@ -121,29 +112,9 @@ mod tests {
         let settings = NodeGroupPatch { autoscaling: Some(true), ..NodeGroupPatch::default() };
         assert_eq!(json!(NodeGroupRequest { name: "a".into(), provider: None, settings }), json!({"name": "a", "autoscaling": true}));
         assert_eq!(json!(ClusterRequest { name: "a".into(), ..ClusterRequest::default() }), json!({"name": "a"}));
+        assert!(from_value::<ClusterRequest>(json!({"name": "a", "network": {"podCidr": "10.0.0.0/16"}})).is_err());
         assert!(from_value::<ClusterPatch>(json!({"replica": 3})).is_err());
         assert!(from_value::<ApiKeyRequest>(json!({"scope": "unknown"})).is_err());
-    }
-
-    #[test]
-    fn wrapped_requests_extend_the_json_and_the_schema_of_the_plain_ones() {
-        use utoipa::ToSchema;
-
-        let sent = json!({"name": "a", "replicas": 5, "allowedAddresses": ["::1"]});
-        assert_eq!(json!(from_value::<ClusterAccessRequest>(sent.clone()).unwrap()), sent);
-        assert!(from_value::<ClusterAccessRequest>(json!({"name": "a", "replica": 5})).unwrap_err().to_string().contains("`replica`"));
-        assert!(from_value::<RoleKeyRequest>(json!({"rolle": "viewer"})).is_err());
-        assert_eq!(json!(from_value::<RoleKeyRequest>(json!({})).unwrap()), json!(ApiKeyRequest::default()), "older servers accept it");
-        assert_eq!([ClusterAccessRequest::name(), RoleKeyRequest::name()], [ClusterRequest::name(), ApiKeyRequest::name()]);
-    }
-
-    #[test]
-    fn settings_of_a_new_cluster_are_sent_only_if_there_are_some_and_are_never_dropped() {
-        let sent = json!({"name": "a", "publicIssuer": true, "settings": {"deletionProtection": true}});
-        let request: NewClusterRequest = from_value(sent.clone()).unwrap();
-        assert_eq!(json!(request), sent);
-        assert_eq!(json!(NewClusterRequest::new(request.access, SettingValues::default())), json!({"name": "a", "publicIssuer": true}));
-        assert!(from_value::<ClusterAccessRequest>(sent).is_err());
     }
 
     #[test]
@@ -164,12 +135,13 @@ mod tests {
     }
 
     #[test]
-    fn wrapped_requests_list_their_fields_for_an_unknown_one() {
-        let cluster = from_value::<NewClusterRequest>(json!({"name": "a", "x": 5})).unwrap_err().to_string();
-        let plain = from_value::<ClusterRequest>(json!({"name": "a", "x": 5})).unwrap_err().to_string();
-        assert_eq!(cluster, format!("{plain}, `publicIssuer`, `allowedAddresses`, `settings`, `ttlSeconds`"));
-        let key = from_value::<RoleKeyRequest>(json!({"x": 5})).unwrap_err().to_string();
-        assert_eq!(key, "unknown field `x`, expected one of `description`, `scope`, `role`, `clusters`, `ttlSeconds`");
+    fn the_error_for_an_unknown_field_lists_the_valid_ones() {
+        let key = from_value::<ApiKeyRequest>(json!({"x": 5})).unwrap_err().to_string();
+        assert_eq!(key, "unknown field `x`, expected one of `description`, `scope`, `role`, `clusters`, `ttlSeconds`, `maxClusterTTLSeconds`");
+        let cluster = from_value::<ClusterRequest>(json!({"name": "a", "x": 5})).unwrap_err().to_string();
+        assert!(cluster.ends_with("`deletionProtection`, `publicIssuer`, `allowedAddresses`, `settings`, `ttlSeconds`"), "{cluster}");
+        let settings = from_value::<SettingsPatch>(json!({"x": 5})).unwrap_err().to_string();
+        assert_eq!(settings, "unknown field `x`, expected `maxCredentialDays` or `defaultClusterTTLSeconds`");
     }
 
     /// Clusters store a hash of this JSON.
@@ -178,5 +150,7 @@ mod tests {
         let request: ImportRequest = from_value(json!({"name": "a", "network": {}})).unwrap();
         let network = json!({"podCIDR": "", "serviceCIDR": "", "dns": ""});
         assert_eq!(json!(request), json!({"name": "a", "replicas": null, "network": network, "issuer": null, "keys": null}));
+        let sent = r#"{"name":"a","replicas":3,"network":null,"additionalPodCIDRs":[],"issuer":"i","keys":null,"ipv6CIDRs":["fd00::/56"]}"#;
+        assert_eq!(serde_json::to_string(&serde_json::from_str::<ImportRequest>(sent).unwrap()).unwrap(), sent);
     }
 }

@@ -15,11 +15,6 @@ pub struct Items<T> {
     pub next: Option<String>,
 }
 
-pub type ApiKeyList = Items<crate::ApiKey>;
-pub type ClusterList = Items<crate::Cluster>;
-pub type CredentialList = Items<crate::Credential>;
-pub type NodeGroupList = Items<crate::NodeGroup>;
-
 // By hand, because the derive would name every list `Items`.
 impl<T: ToSchema> ToSchema for Items<T> {
     fn name() -> Cow<'static, str> {

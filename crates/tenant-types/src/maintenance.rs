@@ -6,7 +6,6 @@ use utoipa::ToSchema;
 /// A cluster's maintenance window.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Maintenance {
     /// The setting `maintenanceWindow`. Null if it is not set.
     pub window: Option<String>,
@@ -22,7 +21,6 @@ pub struct Maintenance {
 /// One time that a maintenance window is open.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct MaintenanceRun {
     /// When the window opens.
     #[schema(format = DateTime)]
@@ -39,7 +37,6 @@ pub struct MaintenanceRun {
 
 /// One thing that a maintenance window brings up to date.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct MaintenanceTask {
     /// What it brings up to date.
     pub name: TaskName,
@@ -59,7 +56,6 @@ impl MaintenanceTask {
 /// What a task brings up to date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
-#[non_exhaustive]
 pub enum TaskName {
     Agents,
     Version,
@@ -82,7 +78,6 @@ impl TaskName {
 
 /// How far a task is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub enum TaskState {
     Planned,
     Running,

@@ -28,7 +28,7 @@ pub const REPLACE_OLD: Annotation<ReplaceOld> = annotations::REPLACE_OLD.of();
 pub const UPGRADE_DUE: &str = "UpgradeDue";
 
 /// Why no agent is installed while [`agent_offer::common`](crate::agent_offer::common) is unknown.
-pub const OFFER_UNKNOWN: &str = "a host is starting or runs an older build, and does not report its agents";
+pub const OFFER_UNKNOWN: &str = "a host is starting, and has not reported its agents yet";
 
 /// How long before an upgrade it is announced.
 const NOTICE_SECONDS: i64 = 14 * 86_400;
@@ -45,7 +45,6 @@ const MAX_NAMED: usize = 5;
 /// What one occurrence of a window has done so far. Times are in Unix seconds.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Run {
     pub opens: i64,
     pub starts: i64,

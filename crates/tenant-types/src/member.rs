@@ -111,6 +111,10 @@ pub struct Settings {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub max_credential_days: Option<u32>,
+    /// The time to live of new clusters that ask for none. Absent if there is no default.
+    #[serde(rename = "defaultClusterTTLSeconds", skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub default_cluster_ttl_seconds: Option<u64>,
 }
 
 /// The settings to change.
@@ -121,6 +125,10 @@ pub struct SettingsPatch {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(maximum = 3650)]
     pub max_credential_days: Option<u32>,
+    /// The time to live of new clusters that ask for none, at least 60. They are then deleted with all their volumes. 0 removes the default.
+    #[serde(rename = "defaultClusterTTLSeconds", skip_serializing_if = "Option::is_none")]
+    #[schema(maximum = 2_592_000)]
+    pub default_cluster_ttl_seconds: Option<u64>,
 }
 
 #[cfg(test)]

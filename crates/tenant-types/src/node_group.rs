@@ -229,18 +229,3 @@ pub struct JoinFailure {
     #[schema(required)]
     pub message: String,
 }
-
-/// Node group providers.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct Providers {
-    /// Providers with a running controller.
-    pub items: Vec<Provider>,
-}
-
-/// A provider of machines.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct Provider {
-    /// Value for a node group's `provider`.
-    #[schema(value_type = foreign::ProviderName)]
-    pub name: String,
-}

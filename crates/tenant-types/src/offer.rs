@@ -15,7 +15,6 @@ pub const ANNOTATION: &str = annotations::PROVIDER.key;
 /// Node group providers.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[schema(as = Providers)]
-#[non_exhaustive]
 pub struct Offers {
     /// Providers with a running controller that this account may use.
     pub items: Vec<Offer>,
@@ -24,7 +23,6 @@ pub struct Offers {
 /// A provider of machines.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[schema(as = Provider)]
-#[non_exhaustive]
 pub struct Offer {
     /// Value for a node group's `provider`.
     #[schema(value_type = foreign::ProviderName)]
@@ -39,7 +37,6 @@ pub struct Offer {
 
 /// A size of machine that a driver creates.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct MachineType {
     /// Value for a node group's `instanceTypes`.
     pub name: String,
@@ -52,18 +49,11 @@ pub struct MachineType {
 
 /// An offer, and the tenants that may use it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Registration {
     /// What those tenants see.
     pub offer: Offer,
     /// Tenant IDs. Empty for all tenants.
     pub tenants: Vec<String>,
-}
-
-impl From<Vec<Offer>> for Offers {
-    fn from(items: Vec<Offer>) -> Self {
-        Self { items }
-    }
 }
 
 impl Offer {

@@ -6,7 +6,6 @@ use utoipa::{IntoParams, ToSchema};
 /// The paths of pod traffic between a cluster's nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct NetworkPaths {
     /// The value that is published to the nodes: `off`, `preferred` or `required`.
     pub pod_encryption: String,
@@ -19,7 +18,6 @@ pub struct NetworkPaths {
 /// A node's place in the pod network.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct NodePaths {
     /// Name of the Node.
     pub name: String,
@@ -38,7 +36,6 @@ pub struct NodePaths {
 /// The number of a node's paths of each kind.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct PathCounts {
     /// Encrypted from node to node.
     pub direct: u32,
@@ -52,7 +49,6 @@ pub struct PathCounts {
 
 /// The path to one other node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct PeerPath {
     /// Name of the other Node.
     pub name: String,
@@ -65,7 +61,6 @@ pub struct PeerPath {
 /// A kind of path between two nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
-#[non_exhaustive]
 pub enum PathKind {
     Direct,
     Relayed,
@@ -76,17 +71,10 @@ pub enum PathKind {
 /// Selects a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, IntoParams)]
 #[into_params(parameter_in = Query)]
-#[non_exhaustive]
 pub struct PathsQuery {
     /// Show only this node, with its path to each other node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
-}
-
-impl PeerPath {
-    pub fn new(name: String, kind: PathKind, details: String) -> Self {
-        Self { name, kind, details }
-    }
 }
 
 impl PathKind {

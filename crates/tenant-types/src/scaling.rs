@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use wheelhouse_kinds::fleet::node_group::{Provider, ProviderKind};
+use wheelhouse_kinds::fleet::node_group::ProviderKind;
 use wheelhouse_kinds::fleet::{NodeGroup, annotations};
 
 /// `true` if the built-in autoscaler sets `spec.desired`.
@@ -54,18 +54,10 @@ pub fn removals_with(group: &NodeGroup, added: &[String]) -> String {
 }
 
 /// The `spec.providerID` of a machine's Node. EC2's has the format of cloud-provider-aws, which AWS's controllers and drivers parse.
-pub fn provider_id(provider: Provider, zone: &str, instance: &str) -> String {
-    match provider {
-        Provider::Ec2 => format!("aws:///{zone}/{instance}"),
-        Provider::Local => format!("wheelhouse-local:///{instance}"),
-    }
-}
-
-/// Like [`provider_id`], for any value of `spec.provider`.
-pub fn node_provider_id(provider: &str, zone: &str, instance: &str) -> String {
+pub fn provider_id(provider: &str, zone: &str, instance: &str) -> String {
     match ProviderKind::of(provider) {
-        Some(ProviderKind::Ec2) => provider_id(Provider::Ec2, zone, instance),
-        Some(ProviderKind::Local) => provider_id(Provider::Local, zone, instance),
+        Some(ProviderKind::Ec2) => format!("aws:///{zone}/{instance}"),
+        Some(ProviderKind::Local) => format!("wheelhouse-local:///{instance}"),
         _ => format!("wheelhouse://{provider}/{instance}"),
     }
 }

@@ -13,7 +13,6 @@ use wheelhouse_kinds::fleet::cluster::settings::{Ipv6Cidrs, Setting, SettingType
 /// All settings in a response, and those to change in a request.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-#[non_exhaustive]
 pub struct SettingValues {
     pub values: BTreeMap<String, Value>,
 }

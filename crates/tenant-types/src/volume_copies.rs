@@ -8,7 +8,6 @@ use crate::RestoreObjectsRequest;
 /// The claims that are bound to node-disk volumes, with their last copies, and those that wait for the files of a copy.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct VolumeBackups {
     /// The setting `volumeBackups`. Absent if volumes are copied only on request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -20,7 +19,6 @@ pub struct VolumeBackups {
 /// The copies of one claim's volume.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct ClaimBackup {
     /// The claim's namespace.
     pub namespace: String,
@@ -57,7 +55,6 @@ pub struct ClaimBackup {
 /// One copy of a volume.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct VolumeCopy {
     /// Its name, as a claim's `dataSourceRef` has it.
     pub id: String,
@@ -74,7 +71,6 @@ pub struct VolumeCopy {
 /// Orders copies now.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct CopyVolumesRequest {
     /// One claim, as `NAMESPACE/NAME`. Defaults to all that have not opted out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -85,7 +81,6 @@ pub struct CopyVolumesRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema, IntoParams)]
 #[serde(default)]
 #[into_params(parameter_in = Query)]
-#[non_exhaustive]
 pub struct ClaimQuery {
     /// As `NAMESPACE/NAME`. The claim may have been deleted.
     #[param(required = true)]
@@ -94,7 +89,6 @@ pub struct ClaimQuery {
 
 /// The copies of one claim.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct VolumeCopies {
     /// The latest 200, newest first.
     pub items: Vec<VolumeCopy>,
@@ -103,7 +97,6 @@ pub struct VolumeCopies {
 /// Objects to put back. The claims among them get the files of their copies, and their pods are deleted.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct RestoreVolumesRequest {
     /// A time in RFC 3339, a revision, or `latest`.
     pub at: String,
@@ -154,11 +147,5 @@ impl VolumeCopy {
     pub fn size(&self) -> String {
         let unit = [(40, "Ti"), (30, "Gi"), (20, "Mi"), (10, "Ki")].into_iter().find(|(shift, _)| self.bytes >> shift > 0);
         unit.map_or_else(|| self.bytes.to_string(), |(shift, unit)| format!("{:.1}{unit}", self.bytes as f64 / (1_u64 << shift) as f64))
-    }
-}
-
-impl CopyVolumesRequest {
-    pub fn new(claim: Option<String>) -> Self {
-        Self { claim }
     }
 }

@@ -5,7 +5,7 @@ use wheelhouse_base::phrases::{OVERLAP, missing_name};
 use wheelhouse_kinds::fleet::cluster::unattended::PROTECTED_AND_EXPIRING;
 use wheelhouse_meta::field::FieldErrorKind;
 use wheelhouse_meta::validation::without_regex;
-use wheelhouse_tenant_client::{FieldProblem, Problem};
+use wheelhouse_tenant_client::types::{FieldProblem, Problem};
 
 /// Fields of the tenant API, and the flags that set them.
 const FLAGS: &[(&str, &str)] = &[
@@ -100,7 +100,7 @@ mod tests {
     fn field_errors_name_flags_and_omit_regular_expressions() {
         let errors = [("instanceTypes[0]", "Required value"), ("name", "must be a label (e.g. 'a', regex used for validation is '[a-z]+')")];
         let errors = errors.map(|(field, message)| FieldProblem { field: field.into(), message: message.into() }).to_vec();
-        assert_eq!(refusal(Problem { detail: String::new(), errors }), "--instance-types: Required value; name: must be a label (e.g. 'a')");
+        assert_eq!(refusal(Problem { errors, ..Problem::default() }), "--instance-types: Required value; name: must be a label (e.g. 'a')");
     }
 
     #[test]
@@ -115,7 +115,7 @@ mod tests {
 
     #[test]
     fn an_id_in_place_of_a_name_gets_a_hint() {
-        let has_hint = |name: &str| refusal(Problem { detail: format!("cluster {name:?} not found"), errors: Vec::new() }).contains("not its ID");
+        let has_hint = |name: &str| refusal(Problem { detail: format!("cluster {name:?} not found"), ..Problem::default() }).contains("not its ID");
         assert_eq!(["c-abcdefgh23", "c-1", "system"].map(has_hint), [true, false, false]);
     }
 }

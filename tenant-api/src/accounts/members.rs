@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use wheelhouse_kinds::fleet;
 use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, MAX_MEMBERS, Member as Stored};
 use wheelhouse_kinds::fleet::annotations::DEFAULT_CLUSTER_TTL;
-use wheelhouse_tenant_types::{AccountSettings, AccountSettingsPatch, Member, MemberRequest};
+use wheelhouse_tenant_types::{Member, MemberRequest, Settings, SettingsPatch};
 
 use crate::accounts::account_settings;
 use crate::auth::{Caller, settings_of};
@@ -46,13 +46,13 @@ pub async fn remove(app: &App, caller: &Caller, id: &str) -> Result<(), Problem>
 }
 
 /// Makes all of the changes, or none. 0 removes a limit or a default.
-pub async fn change_settings(app: &App, caller: &Caller, patch: &AccountSettingsPatch) -> Result<(), Problem> {
+pub async fn change_settings(app: &App, caller: &Caller, patch: &SettingsPatch) -> Result<(), Problem> {
     let ttl = patch.default_cluster_ttl_seconds.map(|seconds| Some(seconds).filter(|seconds| *seconds > 0));
     if let Some(seconds) = ttl.flatten() {
         time_to_live::allowed(caller, "defaultClusterTTLSeconds", seconds)?;
     }
     let change = |settings: &mut fleet::AccountSettings| {
-        if let Some(days) = patch.patch.max_credential_days {
+        if let Some(days) = patch.max_credential_days {
             settings.spec.max_credential_days = Some(days).filter(|days| *days > 0);
         }
         ttl.into_iter().for_each(|seconds| DEFAULT_CLUSTER_TTL.set(&mut settings.metadata, seconds.as_ref()));
@@ -79,17 +79,18 @@ pub async fn delete(State(app): State<App>, caller: Caller, Path(id): Path<Strin
 }
 
 /// `GET /v1/settings`
-pub async fn settings(State(app): State<App>, caller: Caller) -> Result<Json<AccountSettings>, Problem> {
-    let (stored, mut shown) = (settings_of(&app, caller.id()).await?, AccountSettings::default());
-    shown.settings.max_credential_days = stored.spec.max_credential_days;
-    shown.default_cluster_ttl_seconds = DEFAULT_CLUSTER_TTL.get(&stored.metadata);
-    Ok(Json(shown))
+pub async fn settings(State(app): State<App>, caller: Caller) -> Result<Json<Settings>, Problem> {
+    let stored = settings_of(&app, caller.id()).await?;
+    Ok(Json(Settings {
+        max_credential_days: stored.spec.max_credential_days,
+        default_cluster_ttl_seconds: DEFAULT_CLUSTER_TTL.get(&stored.metadata),
+    }))
 }
 
 /// `PATCH /v1/settings`
-pub async fn patch_settings(State(app): State<App>, caller: Caller, sent: Sent<AccountSettingsPatch>) -> Result<Json<AccountSettings>, Problem> {
+pub async fn patch_settings(State(app): State<App>, caller: Caller, sent: Sent<SettingsPatch>) -> Result<Json<Settings>, Problem> {
     let patch = sent.read()?;
-    if patch == AccountSettingsPatch::default() {
+    if patch == SettingsPatch::default() {
         return Err(Problem::bad_request("the patch is empty; set `maxCredentialDays` or `defaultClusterTTLSeconds`"));
     }
     change_settings(&app, &caller, &patch).await?;

@@ -43,7 +43,6 @@ fn differences(provider: &IdentityProvider, document: &Value) -> Vec<String> {
 pub async fn get(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<Json<ProviderWarnings>, Problem> {
     let provider = identity_providers::all(&app, &caller).await?.into_iter().find(|provider| provider.name == name);
     let provider = provider.ok_or_else(|| Problem::not_found("identity provider", &name))?;
-    let mut found = ProviderWarnings::default();
-    found.warnings = [provider.warnings(), from_discovery(&app, caller.id(), &provider).await].concat();
-    Ok(Json(found))
+    let warnings = [provider.warnings(), from_discovery(&app, caller.id(), &provider).await].concat();
+    Ok(Json(ProviderWarnings { warnings }))
 }

@@ -8,9 +8,9 @@ use wheelhouse_kinds::fleet::annotations::DEFAULT_CLUSTER_TTL;
 use wheelhouse_kinds::fleet::cluster::settings::table::{DELETION_PROTECTION, EXPIRES_AT};
 use wheelhouse_kinds::fleet::cluster::unattended::{PROTECTED_AND_EXPIRING, TIME_TO_LIVE};
 use wheelhouse_kinds::fleet::{Cluster, Role};
-use wheelhouse_tenant_types::{ExtendRequest, ShownCluster};
+use wheelhouse_tenant_types::{Cluster as PublicCluster, ExtendRequest};
 
-use super::{OnCluster, patch_spec, shown};
+use super::{OnCluster, patch_spec, public};
 use crate::auth::{Caller, settings_of};
 use crate::pages::Sent;
 use crate::problem::Problem;
@@ -20,8 +20,8 @@ use crate::time_to_live::{allowed, maximum, text};
 const NAME: &str = EXPIRES_AT.setting.name;
 
 /// `POST /v1/clusters/{name}/extend`
-pub async fn post(OnCluster(app, caller, cluster): OnCluster, sent: Sent<ExtendRequest>) -> Result<Json<ShownCluster>, Problem> {
-    Ok(Json(shown(&app, &extend(&app, &caller, &cluster, sent.read()?.ttl_seconds).await?)))
+pub async fn post(OnCluster(app, caller, cluster): OnCluster, sent: Sent<ExtendRequest>) -> Result<Json<PublicCluster>, Problem> {
+    Ok(Json(public(&app, &extend(&app, &caller, &cluster, sent.read()?.ttl_seconds).await?)))
 }
 
 /// Gives the cluster this time to live from now on, whether it has one or not.

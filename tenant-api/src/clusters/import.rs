@@ -24,7 +24,7 @@ use wheelhouse_kinds::fleet::cluster::backup::OriginKind;
 use wheelhouse_kinds::fleet::cluster::settings::table::IPV6_CIDRS;
 use wheelhouse_kinds::fleet::{self, Cluster, Role, annotations};
 use wheelhouse_pki::ImportedKeys;
-use wheelhouse_tenant_types::{Import, ImportAttempt, ImportKeys, ImportStart, NewImportRequest, parse};
+use wheelhouse_tenant_types::{Import, ImportAttempt, ImportKeys, ImportRequest, ImportStart, parse};
 
 use crate::auth::Caller;
 use crate::cluster_access::reader::unreachable;
@@ -38,15 +38,15 @@ use crate::{clusters, host_routes, versions};
 /// For receiving a batch, and again for storing it. Both together stay below the client's limit of a minute.
 const STEP_TIMEOUT: Duration = Duration::from_secs(28);
 
-pub async fn create(State(app): State<App>, caller: Caller, sent: Sent<NewImportRequest>) -> Result<(StatusCode, Json<Import>), Problem> {
-    let NewImportRequest { import: mut request, ipv6_cidrs, .. } = sent.read()?;
+pub async fn create(State(app): State<App>, caller: Caller, sent: Sent<ImportRequest>) -> Result<(StatusCode, Json<Import>), Problem> {
+    let mut request = sent.read()?;
     // Whoever has the CA's key can issue certificates, which is an owner's right.
     caller.require(if request.keys.is_some() { Role::Owner } else { Role::Admin }, &request.name)?;
     // The hash leaves the version out, so that a client that sends one can repeat the import of a client that did not.
     let version = request.version.take().as_deref().map(parse::version).unwrap_or_default();
     versions::require_for_new_cluster(&app, Some(&version))?;
     crate::clusters::issuer::check_imported(&app, request.issuer.as_deref().unwrap_or_default())?;
-    let hash = sha256(&json!(NewImportRequest::new(request.clone(), ipv6_cidrs.clone())).to_string());
+    let hash = sha256(&json!(request).to_string());
     // Zero values get the defaults of a Cluster.
     let mut object = json!({
         "apiVersion": fleet::API_VERSION, "kind": "Cluster",
@@ -63,7 +63,7 @@ pub async fn create(State(app): State<App>, caller: Caller, sent: Sent<NewImport
     if let Some(keys) = request.keys {
         annotations::IMPORTED_KEYS.set(&mut object, seal(&app, &caller, &request.name, keys).await?.as_str());
     }
-    let settings = ipv6_cidrs.map(|ranges| (IPV6_CIDRS.setting.name, json!(ranges))).into_iter().collect();
+    let settings = request.ipv6_cidrs.map(|ranges| (IPV6_CIDRS.setting.name, json!(ranges))).into_iter().collect();
     let mut fields = clusters::cluster_settings::checked(&app, &caller, &request.name, &settings)?;
     clusters::expiry::add_maximum(&app, &caller, &mut fields)?;
     wheelhouse_meta::patch::merge_value(&mut object, fleet::cluster::settings::merge_patch(&fields));

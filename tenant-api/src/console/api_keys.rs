@@ -7,7 +7,7 @@ use axum::response::{Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::Role;
-use wheelhouse_tenant_types::{LimitedKey, LimitedKeyRequest, RoleKeyRequest};
+use wheelhouse_tenant_types::{ApiKey, ApiKeyRequest, NewApiKey};
 
 use super::cluster_list::Done;
 use super::form::Submitted;
@@ -16,7 +16,7 @@ use super::maintenance::{ttl_field, typed_seconds};
 use super::parts::{ACTIONS, choice, confirmed, copyable, data_table, description_field, done, hidden, more, time, titled, trouble};
 use super::session::Session;
 use super::sign_in::Nothing;
-use crate::api_keys::{self, Create, MadeKey};
+use crate::api_keys;
 use crate::auth::Scope;
 use crate::pages::{Items, Page};
 use crate::problem::Problem;
@@ -46,13 +46,15 @@ impl NewKey {
         if self.role.is_empty() { Role::Owner.as_str() } else { &self.role }
     }
 
-    fn request(&self) -> Result<RoleKeyRequest, Problem> {
-        Ok(RoleKeyRequest {
-            key: Create { description: self.description.trim().to_owned(), scope: Scope::Account },
+    fn request(&self) -> Result<ApiKeyRequest, Problem> {
+        Ok(ApiKeyRequest {
+            description: self.description.trim().to_owned(),
+            scope: Scope::Account,
             // An owner is the default, and only a request with all defaults gets a `whk_` key.
             role: Some(grant::role(self.role())?).filter(|role| *role != Role::Owner),
             clusters: grant::patterns(&self.clusters),
             ttl_seconds: (!self.ttl.is_empty()).then(|| self.ttl.parse().unwrap_or(0)),
+            max_cluster_ttl_seconds: typed_seconds(MAX_CLUSTER_TTL, &self.max_cluster_ttl)?,
         })
     }
 }
@@ -63,13 +65,13 @@ struct Outcome<'a> {
     done: Option<&'a str>,
     fields: NewKey,
     problem: Option<&'a Problem>,
-    made: Option<&'a MadeKey>,
+    made: Option<&'a NewApiKey>,
 }
 
 struct View<'a> {
     /// `None` for an auditor, who gets no forms.
     token: Option<&'a str>,
-    list: &'a Items<LimitedKey>,
+    list: &'a Items<ApiKey>,
     /// The id of the key that was signed in with.
     own: &'a str,
     outcome: &'a Outcome<'a>,
@@ -105,7 +107,7 @@ fn view(view: &View<'_>) -> Markup {
 }
 
 /// The key, as long as it can be shown.
-fn fresh(made: &MadeKey) -> Markup {
+fn fresh(made: &NewApiKey) -> Markup {
     html! {
         section.card.fresh aria-labelledby="fresh-title" {
             h2 id="fresh-title" { "Your new API key" }
@@ -115,7 +117,7 @@ fn fresh(made: &MadeKey) -> Markup {
     }
 }
 
-fn table(keys: &[LimitedKey], own: &str, token: Option<&str>) -> Markup {
+fn table(keys: &[ApiKey], own: &str, token: Option<&str>) -> Markup {
     let rows = html! {
         @for key in keys {
             @let is_own = key.id == own;
@@ -149,7 +151,7 @@ fn table(keys: &[LimitedKey], own: &str, token: Option<&str>) -> Markup {
 }
 
 async fn shown(session: &Session, query: &Page, outcome: Outcome<'_>) -> Result<Response, Problem> {
-    let list = api_keys::all_limited(&session.caller, query).await?;
+    let list = api_keys::all(&session.caller, query).await?;
     let account = session.account();
     let token = (session.caller.account_role() == Some(Role::Owner)).then_some(account.token.as_str());
     let body = view(&View { token, list: &list, own: &session.key_id, outcome: &outcome });
@@ -162,10 +164,7 @@ pub async fn page(session: Session, Query(query): Query<Page>, Query(after): Que
 
 pub async fn submit(form: Submitted<Session, NewKey>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, once } = form;
-    let made = async {
-        let request = LimitedKeyRequest::new(fields.request()?, typed_seconds(MAX_CLUSTER_TTL, &fields.max_cluster_ttl)?);
-        api_keys::make_limited(&session.app, &session.caller, &request, &mut once.draw(&session.app)?).await
-    };
+    let made = async { api_keys::make(&session.app, &session.caller, &fields.request()?, &mut once.draw(&session.app)?).await };
     match made.await {
         Ok(made) => shown(&session, &Page::default(), Outcome { made: Some(&made), ..Outcome::default() }).await,
         Err(problem) => shown(&session, &Page::default(), Outcome { fields, problem: Some(&problem), ..Outcome::default() }).await,
@@ -180,11 +179,10 @@ pub async fn revoke(Path(id): Path<String>, form: Submitted<Session, Nothing>) -
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api_keys::PublicKey;
 
     #[test]
     fn the_key_that_is_in_use_is_marked_and_revoking_it_warns() {
-        let key = |id: &str| LimitedKey::new(PublicKey { id: id.into(), ..PublicKey::default() }, None);
+        let key = |id: &str| ApiKey { id: id.into(), ..ApiKey::default() };
         let text = table(&[key("mine"), key("other")], "mine", Some("t")).into_string();
         assert_eq!((text.matches("Signed in").count(), text.matches("will be signed out").count()), (1, 1), "{text}");
         assert!(text.contains(r#"action="/api-keys/other/revoke""#));
@@ -193,7 +191,7 @@ mod tests {
 
     #[test]
     fn an_untouched_form_asks_for_a_plain_key() {
-        assert_eq!(NewKey { role: "owner".into(), ..NewKey::default() }.request(), Ok(RoleKeyRequest::default()));
+        assert_eq!(NewKey { role: "owner".into(), ..NewKey::default() }.request(), Ok(ApiKeyRequest::default()));
         let limited = NewKey { role: "viewer".into(), clusters: "pr-*".into(), ttl: "86400".into(), ..NewKey::default() }.request().unwrap();
         assert_eq!((limited.role, limited.clusters, limited.ttl_seconds), (Some(Role::Viewer), Some(vec!["pr-*".to_owned()]), Some(86_400)));
     }
@@ -201,7 +199,7 @@ mod tests {
     #[test]
     fn a_new_key_is_shown_and_no_other() {
         let list = Items { items: vec![], next: None };
-        let made = MadeKey { key: PublicKey { id: "a".into(), ..PublicKey::default() }, text: "whk_a_secret".into() };
+        let made = NewApiKey { key: PublicKey { id: "a".into(), ..PublicKey::default() }, text: "whk_a_secret".into() };
         let page = |made| view(&View { token: Some("t"), list: &list, own: "", outcome: &Outcome { made, ..Outcome::default() } }).into_string();
         assert!(page(Some(&made)).contains("whk_a_secret") && !page(None).contains("whk_"));
     }

@@ -13,7 +13,7 @@ use futures::StreamExt;
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::Role;
-use wheelhouse_tenant_types::ShownCluster;
+use wheelhouse_tenant_types::Cluster as PublicCluster;
 
 use super::layout::{Shell, page as answer, state};
 use super::overview::{Glance, glance};
@@ -38,7 +38,7 @@ pub struct Done {
     pub done: Option<String>,
 }
 
-fn view(clusters: &Items<ShownCluster>, glances: &Glances, may_create: bool) -> Markup {
+fn view(clusters: &Items<PublicCluster>, glances: &Glances, may_create: bool) -> Markup {
     html! {
         div.title {
             h1 { "Clusters" }
@@ -50,12 +50,12 @@ fn view(clusters: &Items<ShownCluster>, glances: &Glances, may_create: bool) -> 
 }
 
 /// What is in the element `clusters`.
-pub fn fragment(clusters: &[ShownCluster], may_create: bool) -> Fragment {
+pub fn fragment(clusters: &[PublicCluster], may_create: bool) -> Fragment {
     ("clusters", table(clusters, None, may_create))
 }
 
 /// Without `glances`, the script keeps the nodes and issues that the page shows of ready clusters.
-fn table(clusters: &[ShownCluster], glances: Option<&Glances>, may_create: bool) -> Markup {
+fn table(clusters: &[PublicCluster], glances: Option<&Glances>, may_create: bool) -> Markup {
     if clusters.is_empty() && !may_create {
         return empty("No clusters", html! { p { "The clusters that you have a role on appear here." } });
     }
@@ -102,7 +102,7 @@ fn nodes(glance: Option<&Glance>) -> String {
 }
 
 /// A cluster that fails or does not answer in time is left out.
-async fn read(session: &Session, clusters: &[ShownCluster]) -> Glances {
+async fn read(session: &Session, clusters: &[PublicCluster]) -> Glances {
     let ready =
         clusters.iter().filter(|cluster| cluster.state == ClusterState::Ready && session.caller.may(Role::Viewer, &cluster.name)).take(MAX_READ);
     let reads: Vec<_> =
@@ -112,7 +112,7 @@ async fn read(session: &Session, clusters: &[ShownCluster]) -> Glances {
 }
 
 pub async fn page(session: Session, headers: HeaderMap, Query(query): Query<Page>, Query(after): Query<Done>) -> Result<Response, Problem> {
-    let clusters = clusters::all_shown(&session.app, &session.caller, &query).await?;
+    let clusters = clusters::all(&session.app, &session.caller, &query).await?;
     // The stream shows all clusters, which is this page where there is no other.
     let live = (clusters.next.is_none() && !query.is_further()).then(|| "/live/clusters".to_owned());
     let account = session.account();
@@ -164,7 +164,8 @@ mod tests {
 
     #[test]
     fn the_stream_clears_nodes_and_issues_only_of_clusters_that_are_not_ready() {
-        let keeps = |state| fragment(&[PublicCluster { state, ..PublicCluster::default() }.into()], true).1.into_string().matches("data-keep").count();
+        let keeps =
+            |state| fragment(&[PublicCluster { state, ..PublicCluster::default() }.into()], true).1.into_string().matches("data-keep").count();
         assert_eq!([ClusterState::Ready, ClusterState::Suspended].map(keeps), [2, 0]);
     }
 }

@@ -67,7 +67,7 @@ pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Delete>) 
         let problem = Problem::invalid("confirmation", format!("must be the cluster's name, {}", cluster.name()));
         return shown(&session, &name, Some(&problem)).await;
     }
-    match clusters::remove_as_shown(&session.caller, &name, Some(&form.fields.shown)).await {
+    match clusters::remove(&session.caller, &name, Some(&form.fields.shown)).await {
         Ok(()) => Ok(Redirect::to("/clusters?done=deleting").into_response()),
         Err(problem) => shown(&session, &name, Some(&problem)).await,
     }

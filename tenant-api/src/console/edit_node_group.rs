@@ -99,7 +99,7 @@ pub async fn submit(
     if !effects.is_empty() && fields.confirmed != effects.join(" ") {
         return shown(&session, &name, None, |token| confirmation(token, &group, &fields, &effects)).await;
     }
-    match async { node_groups::change_as_shown(&session.caller, &name, group.group_name(), &settings?, Some(&fields.shown)).await }.await {
+    match async { node_groups::change(&session.caller, &name, group.group_name(), &settings?, Some(&fields.shown)).await }.await {
         Ok(_) => Ok(Redirect::to(&format!("{}?done={}", nodes_page(&group), fields.done())).into_response()),
         Err(problem) => shown(&session, &name, Some(&problem), |token| form(token, &group, &fields, Some(&problem))).await,
     }

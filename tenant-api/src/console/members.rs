@@ -193,8 +193,7 @@ pub async fn set_limit(form: Submitted<Session, Limit>) -> Result<Response, Prob
     let days = form.fields.days.trim();
     let limited = match if days.is_empty() { Ok(0) } else { days.parse::<u32>() } {
         Ok(days) => {
-            let mut patch = types::AccountSettingsPatch::default();
-            patch.patch.max_credential_days = Some(days);
+            let patch = types::SettingsPatch { max_credential_days: Some(days), default_cluster_ttl_seconds: None };
             members::change_settings(&form.holder.app, &form.holder.caller, &patch).await
         }
         Err(_) => Err(Problem::invalid("maxCredentialDays", "must be a number of days")),
@@ -204,8 +203,8 @@ pub async fn set_limit(form: Submitted<Session, Limit>) -> Result<Response, Prob
 
 pub async fn set_default_ttl(form: Submitted<Session, DefaultTtl>) -> Result<Response, Problem> {
     let set = async {
-        let mut patch = types::AccountSettingsPatch::default();
-        patch.default_cluster_ttl_seconds = Some(super::maintenance::typed_seconds(DEFAULT_TTL, &form.fields.ttl)?.unwrap_or(0));
+        let seconds = super::maintenance::typed_seconds(DEFAULT_TTL, &form.fields.ttl)?.unwrap_or(0);
+        let patch = types::SettingsPatch { max_credential_days: None, default_cluster_ttl_seconds: Some(seconds) };
         members::change_settings(&form.holder.app, &form.holder.caller, &patch).await
     };
     changed(&form.holder, &NewMember::default(), set.await.map(|()| "default-ttl")).await

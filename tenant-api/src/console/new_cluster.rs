@@ -3,9 +3,8 @@
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
-use serde_json::{Value, json};
 use wheelhouse_kinds::fleet::cluster::{DEFAULT_DNS, DEFAULT_POD_CIDR, DEFAULT_REPLICAS, DEFAULT_SERVICE_CIDR, DEFAULT_VERSION};
-use wheelhouse_tenant_types::{Version, VersionState};
+use wheelhouse_tenant_types::{ClusterRequest, NetworkRequest, Version, VersionState};
 
 use super::form::Submitted;
 use super::maintenance::{ttl_field, typed_seconds};
@@ -82,17 +81,15 @@ fn view(token: &str, offered: &[Version], fields: &NewCluster, problem: Option<&
 
 impl NewCluster {
     /// The request to the API, whose validation has the last word: a number that is none is passed on as 0.
-    fn request(&self) -> clusters::Create {
+    fn request(&self) -> ClusterRequest {
         let given = |text: &str| Some(text.trim().to_owned()).filter(|text| !text.is_empty());
-        let network = [("podCIDR", &self.pod_cidr), ("serviceCIDR", &self.service_cidr), ("dns", &self.dns)];
-        let network: serde_json::Map<String, Value> =
-            network.into_iter().filter_map(|(name, value)| Some((name.to_owned(), json!(given(value)?)))).collect();
-        clusters::Create {
+        let network = NetworkRequest { pod_cidr: given(&self.pod_cidr), service_cidr: given(&self.service_cidr), dns: given(&self.dns) };
+        ClusterRequest {
             name: self.name.trim().to_owned(),
             replicas: given(&self.replicas).map(|text| text.parse().unwrap_or(-1)),
             version: given(&self.version),
-            network: (!network.is_empty()).then(|| network.into()),
-            additional_pod_cidrs: None,
+            network: (network != NetworkRequest::default()).then_some(network),
+            ..ClusterRequest::default()
         }
     }
 }
@@ -119,8 +116,8 @@ pub async fn submit(form: Submitted<Session, NewCluster>) -> Result<Response, Pr
             // A form that is sent twice must be the same request.
             settings.make_dual_stack(once.token.as_bytes());
         }
-        let extras = clusters::Extras { settings, allowed_addresses: Some(list), public_issuer: None, ttl_seconds };
-        clusters::make_empty(&session.app, &session.caller, fields.request(), extras, &once.idempotency()).await
+        let request = ClusterRequest { settings: Some(settings), allowed_addresses: Some(list), ttl_seconds, ..fields.request() };
+        clusters::make(&session.app, &session.caller, request, &once.idempotency()).await
     };
     match made.await {
         Ok(cluster) => Ok(Redirect::to(&format!("/clusters/{}", cluster.name())).into_response()),
@@ -138,7 +135,11 @@ mod tests {
         assert_eq!((request.name.as_str(), request.replicas, request.version, request.network), ("demo", None, None, None));
         let fields = NewCluster { replicas: "many".into(), dns: "10.0.0.10".into(), ..NewCluster::default() };
         let request = fields.request();
-        assert_eq!((request.replicas, request.network), (Some(-1), Some(json!({"dns": "10.0.0.10"}))), "the API says what is wrong with it");
+        assert_eq!(
+            (request.replicas, serde_json::json!(request.network)),
+            (Some(-1), serde_json::json!({"dns": "10.0.0.10"})),
+            "the API says what is wrong with it"
+        );
     }
 
     #[test]

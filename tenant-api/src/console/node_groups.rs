@@ -261,11 +261,7 @@ pub async fn page(session: Session, Path(name): Path<String>) -> Result<Response
 
 pub async fn submit(Path(name): Path<String>, form: Submitted<Session, NewGroup>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, once } = form;
-    let made = async {
-        let request = fields.request()?;
-        node_groups::check_offer(&session.app, &session.caller, fields.provider.trim(), &request.settings).await?;
-        node_groups::make(&session.caller, &name, request, &once.idempotency()).await
-    };
+    let made = async { node_groups::make(&session.app, &session.caller, &name, fields.request()?, &once.idempotency()).await };
     match made.await {
         Ok(_) => Ok(Redirect::to(&format!("/clusters/{name}/nodes?done=group-made")).into_response()),
         Err(problem) => shown(&session, &name, &fields, Some(&problem)).await,
@@ -284,7 +280,7 @@ pub async fn delete(
     Query(query): Query<Shown>,
     form: Submitted<Session, Nothing>,
 ) -> Result<Redirect, Problem> {
-    node_groups::remove_as_shown(&form.holder.caller, &name, &group, Some(&query.shown)).await?;
+    node_groups::remove(&form.holder.caller, &name, &group, Some(&query.shown)).await?;
     Ok(Redirect::to(&format!("/clusters/{name}/nodes?done=group-deleted")))
 }
 

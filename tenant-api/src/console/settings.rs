@@ -5,6 +5,7 @@ use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::json;
+use serde_json::json;
 use wheelhouse_kinds::fleet::Cluster;
 
 use super::backups::deleted::prospect;
@@ -14,7 +15,7 @@ use super::form::Submitted;
 use super::frame::ClusterPage;
 use super::parts::{Field, card, done, field, hidden, replicas, trouble};
 use super::session::Session;
-use crate::clusters::{self, Patch, PublicCluster};
+use crate::clusters::{self, PublicCluster};
 use crate::problem::Problem;
 
 #[derive(Deserialize)]
@@ -135,8 +136,8 @@ async fn changed(session: &Session, name: &str, result: Result<Cluster, Problem>
 }
 
 pub async fn scale(Path(name): Path<String>, form: Submitted<Session, Scale>) -> Result<Response, Problem> {
-    let patch = Patch { replicas: Some(form.fields.replicas.parse().unwrap_or(-1)), suspended: None };
-    changed(&form.holder, &name, clusters::change(&form.holder.caller, &name, patch).await, "scaled").await
+    let patch = json!({"replicas": form.fields.replicas.parse::<i64>().unwrap_or(-1)});
+    changed(&form.holder, &name, clusters::patch_spec(&form.holder.caller, &name, patch).await, "scaled").await
 }
 
 pub async fn add_pod_cidr(Path(name): Path<String>, form: Submitted<Session, PodRange>) -> Result<Response, Problem> {
@@ -146,8 +147,8 @@ pub async fn add_pod_cidr(Path(name): Path<String>, form: Submitted<Session, Pod
 
 pub async fn suspend(Path(name): Path<String>, form: Submitted<Session, Suspend>) -> Result<Response, Problem> {
     let suspended = form.fields.suspended;
-    let patch = Patch { replicas: None, suspended: Some(suspended) };
-    let result = clusters::change(&form.holder.caller, &name, patch).await;
+    let patch = json!({"suspended": suspended});
+    let result = clusters::patch_spec(&form.holder.caller, &name, patch).await;
     changed(&form.holder, &name, result, if suspended { "suspended" } else { "resumed" }).await
 }
 

@@ -90,8 +90,8 @@ pub async fn page(State(app): State<App>, visit: Visit, Query(arriving): Query<A
 pub async fn submit(State(app): State<App>, form: Submitted<Visit, SignIn>) -> Result<Response, Problem> {
     let Submitted { holder: visit, fields, .. } = form;
     match Caller::of_key(&app, fields.key.trim()).await {
-        Ok((_, key)) => {
-            let cookies = begin(&app, key)?.map(|cookie| (SET_COOKIE, cookie));
+        Ok(caller) => {
+            let cookies = begin(&app, caller.key().clone())?.map(|cookie| (SET_COOKIE, cookie));
             Ok((AppendHeaders(cookies), Redirect::to(own_page(&fields.next))).into_response())
         }
         Err(mut problem) if problem.status == StatusCode::UNAUTHORIZED => {

@@ -137,7 +137,7 @@ pub async fn of_clusters(State(app): State<App>, session: Session) -> Result<Res
     let shows = move |picture: &Picture| {
         let Some(clusters) = &picture.clusters else { return Show::Fragments(Vec::new()) };
         let clusters: Vec<_> =
-            clusters.iter().filter(|cluster| caller.role_on(cluster.name()).is_some()).map(|cluster| crate::clusters::shown(&app, cluster)).collect();
+            clusters.iter().filter(|cluster| caller.role_on(cluster.name()).is_some()).map(|cluster| public(&app, cluster)).collect();
         Show::Fragments(vec![cluster_list::fragment(&clusters, caller.grants().highest() >= Some(Role::Admin))])
     };
     Ok(answer(viewer, None, Box::new(shows)))

@@ -121,7 +121,6 @@ fn check_view(token: &str, way: Way, result: &UpgradeResult, problem: Option<&Pr
             @if result.findings.is_empty() { p { "The check found nothing in the way." } } @else { (findings(&result.findings)) }
             @if way == Way::Upgrade {
                 p { "The Kubernetes API keeps serving, and pods keep running. You can roll back for 7 days." }
-                p.hint { "If Terraform manages this cluster, update the provider first: 0.2.0 and older replace a cluster whose version has changed." }
             }
             @if !can_order {
                 p { b { "Resolve the findings that always block, and check again." } }

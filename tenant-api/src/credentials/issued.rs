@@ -15,10 +15,9 @@ use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_kinds::fleet::account_settings::member_name;
 use wheelhouse_kinds::fleet::{ApiKey, Cluster};
 use wheelhouse_kinds::plan::DeleteOptions;
-use wheelhouse_tenant_types::{CreatorQuery, IssuedCredential, IssuedCredentials, UserQuery};
+use wheelhouse_tenant_types::{CreatorQuery, Credential, IssuedCredential, IssuedCredentials, UserQuery};
 
-use super::issued_page::IssuedPage;
-use super::ledger;
+use super::{issued_page, ledger};
 use crate::accounts::stored_keys;
 use crate::auth::Caller;
 use crate::auth::lineage::{self, Creators};
@@ -186,25 +185,20 @@ impl Search<'_> {
 }
 
 fn of_key(key: &ApiKey) -> IssuedCredential {
-    let mut shown = IssuedCredential::default();
-    shown.kind = String::from(if key.is_login() { "login" } else { "API key" });
-    shown.id = key.name().into();
-    shown.created_by = lineage::of_key(key).into_iter().next().unwrap_or_default();
-    shown.expires_at = key.expires_at().map(time_text).unwrap_or_default();
-    shown.description.clone_from(&key.spec.description);
-    shown
+    IssuedCredential {
+        kind: String::from(if key.is_login() { "login" } else { "API key" }),
+        id: key.name().into(),
+        cluster: String::new(),
+        created_by: lineage::of_key(key).into_iter().next().unwrap_or_default(),
+        expires_at: key.expires_at().map(time_text).unwrap_or_default(),
+        description: key.spec.description.clone(),
+    }
 }
 
 fn of_secret(kind: &Credentials, cluster: &Cluster, secret: &Value, chain: &[String]) -> IssuedCredential {
-    let public = kind.public(secret);
-    let mut shown = IssuedCredential::default();
-    shown.kind = kind.what.into();
-    shown.id = public.id;
-    shown.cluster = cluster.name().into();
-    shown.created_by = chain.first().cloned().unwrap_or_default();
-    shown.expires_at = public.expires_at;
-    shown.description = public.description;
-    shown
+    let Credential { id, expires_at, description, .. } = kind.public(secret);
+    let created_by = chain.first().cloned().unwrap_or_default();
+    IssuedCredential { kind: kind.what.into(), id, cluster: cluster.name().into(), created_by, expires_at, description }
 }
 
 /// `GET /v1/credentials`
@@ -213,11 +207,11 @@ pub async fn list(
     caller: Caller,
     Query(query): Query<CreatorQuery>,
     Query(page): Query<OptionalPage>,
-) -> Result<Json<IssuedPage>, Problem> {
-    IssuedPage::of(find(&app, &caller, query.user.as_deref()).await?, page.page().as_ref()).map(Json)
+) -> Result<Json<IssuedCredentials>, Problem> {
+    issued_page::select(find(&app, &caller, query.user.as_deref()).await?, page.page().as_ref()).map(Json)
 }
 
 /// `POST /v1/credentials/revoke`
-pub async fn revoke(State(app): State<App>, caller: Caller, Query(query): Query<UserQuery>) -> Result<Json<IssuedPage>, Problem> {
-    IssuedPage::of(revoke_all(&app, &caller, &query.user).await?, None).map(Json)
+pub async fn revoke(State(app): State<App>, caller: Caller, Query(query): Query<UserQuery>) -> Result<Json<IssuedCredentials>, Problem> {
+    revoke_all(&app, &caller, &query.user).await.map(Json)
 }

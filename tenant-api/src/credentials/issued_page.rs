@@ -2,45 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use serde::Serialize;
-use utoipa::ToSchema;
 use wheelhouse_base::fnv;
 use wheelhouse_tenant_types::{IssuedCredential, IssuedCredentials};
 
 use crate::pages::{Items, Page};
 use crate::problem::Problem;
 
-/// A user's logins, the credentials that they created, and those that these created in turn.
-#[derive(Debug, Default, Serialize, ToSchema)]
-#[serde(default)]
-#[schema(as = IssuedCredentials)]
-pub struct IssuedPage {
-    /// The credentials that still work.
-    items: Vec<IssuedCredential>,
-    /// The credentials that this request has revoked.
-    revoked: Vec<IssuedCredential>,
-    /// What a revocation leaves, because nodes, pods or other people depend on it. Each description says why.
-    kept: Vec<IssuedCredential>,
-    /// Working credentials without a recorded creator, which may be the user's. They are not revoked.
-    unattributed: Vec<IssuedCredential>,
-    /// What could not be read or revoked, and why. Repeat the request when that is resolved.
-    failures: Vec<String>,
-    /// Token for the next page. Absent on the last page. `limit` counts `items`, `kept` and `unattributed` together.
-    #[serde(rename = "continue", skip_serializing_if = "Option::is_none")]
-    next: Option<String>,
-}
-
-impl IssuedPage {
-    /// `None` selects everything, in the order of the search. Every page has the failures, because they may hide credentials from it.
-    pub(super) fn of(found: IssuedCredentials, page: Option<&Page>) -> Result<Self, Problem> {
-        let IssuedCredentials { items, revoked, kept, unattributed, failures, .. } = found;
-        let (lists, next) = match page {
-            Some(page) => cut([items, kept, unattributed], page)?,
-            None => ([items, kept, unattributed], None),
-        };
-        let [items, kept, unattributed] = lists;
-        Ok(Self { items, revoked, kept, unattributed, failures, next })
-    }
+/// `None` selects everything, in the order of the search. Every page has the failures, because they may hide credentials from it.
+pub(super) fn select(found: IssuedCredentials, page: Option<&Page>) -> Result<IssuedCredentials, Problem> {
+    let Some(page) = page else { return Ok(found) };
+    let ([items, kept, unattributed], next) = cut([found.items, found.kept, found.unattributed], page)?;
+    Ok(IssuedCredentials { items, kept, unattributed, next, ..found })
 }
 
 type Lists = [Vec<IssuedCredential>; 3];
@@ -85,15 +57,14 @@ mod tests {
         serde_json::from_value(json!({"items": list(items), "kept": list(&["k"]), "unattributed": list(&["u"]), "failures": ["down"]})).unwrap()
     }
 
-    fn get(found: IssuedCredentials, query: Value) -> Result<IssuedPage, Problem> {
-        IssuedPage::of(found, serde_json::from_value::<OptionalPage>(query).unwrap().page().as_ref())
+    fn get(found: IssuedCredentials, query: Value) -> Result<IssuedCredentials, Problem> {
+        select(found, serde_json::from_value::<OptionalPage>(query).unwrap().page().as_ref())
     }
 
     #[test]
-    fn request_without_parameters_gets_the_released_body() {
+    fn request_without_parameters_gets_everything() {
         let many = found(&["b", "a"].repeat(300));
-        let body = serde_json::to_string(&get(many.clone(), json!({})).unwrap()).unwrap();
-        assert_eq!(body, serde_json::to_string(&many).unwrap());
+        assert_eq!(get(many.clone(), json!({})), Ok(many));
     }
 
     #[test]

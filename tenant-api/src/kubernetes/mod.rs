@@ -77,7 +77,7 @@ impl FromRequestParts<App> for Account {
         let token =
             bearer(header(parts, AUTHORIZATION)).filter(|token| token.starts_with(Scope::Kubernetes.prefix()) || token.starts_with(ROLE_KEY_PREFIX));
         let token = token.ok_or_else(|| Problem::unauthorized("use a kubeconfig from `wheelhouse account kubeconfig`"))?;
-        let (caller, _) = Caller::of_scoped_key(app, token, Scope::Kubernetes).await?;
+        let caller = Caller::of_scoped_key(app, token, Scope::Kubernetes).await?;
         if caller.tenant.spec.suspended {
             return Err(Problem::suspended());
         }

@@ -110,7 +110,7 @@ fn discards_with(group: &NodeGroup, ids: &[String]) -> Result<String, Problem> {
     Ok(Vec::from_iter(discards).join(","))
 }
 
-/// The retention of each retained machine. A controller of release 0.4.0 writes no inventory, and names them only in a condition.
+/// The retention of each retained machine. A group that has been suspended since release 0.4.0 has no inventory, and only a condition names them.
 fn retentions(group: &NodeGroup) -> BTreeMap<String, String> {
     let named = group.status.iter().flat_map(|status| group_volumes::retentions(&status.conditions));
     Inventory::of(group).map_or_else(|| named.map(|(id, retention)| (id.to_owned(), retention.to_owned())).collect(), |known| known.retentions)

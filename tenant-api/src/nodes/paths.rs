@@ -58,21 +58,20 @@ pub async fn read(app: &App, caller: &Caller, cluster: &Cluster, only: Option<&s
 fn describe(encryption: PodEncryption, pod_ranges: &[IpNet], nodes: &[Seen], only: Option<&str>) -> Result<NetworkPaths, Problem> {
     let mesh = Mesh::new(encryption, nodes.iter().map(|seen| &seen.node), pod_ranges);
     let is_counted = only.is_some() || nodes.len() <= MAX_COUNTED_NODES;
-    let mut shown = NetworkPaths::default();
-    shown.pod_encryption = encryption.as_str().to_owned();
+    let mut shown = NetworkPaths { pod_encryption: encryption.as_str().to_owned(), ..NetworkPaths::default() };
     for Seen { node, complaints } in nodes.iter().filter(|seen| only.is_none_or(|name| seen.node.name == name)) {
         let paths = || nodes.iter().map(|seen| &seen.node).filter(|peer| peer.name != node.name).map(|peer| (peer, mesh.path(node, peer)));
-        let mut row = NodePaths::default();
-        row.name.clone_from(&node.name);
-        row.site.clone_from(&node.site);
-        row.endpoint = node.endpoints.first().map(ToString::to_string);
-        row.relay = node.is_relay;
-        row.paths = is_counted.then(|| paths().map(|(_, path)| kind(path)).collect());
         let excluded = mesh.exclusion(node).map(|exclusion| format!("this node {exclusion}"));
         let known = node.mistakes.iter().cloned().chain(excluded).filter(|problem| !complaints.iter().any(|complaint| complaint.contains(problem)));
         let down = node.is_down.then(|| "the control plane has not heard from this node".to_owned());
-        row.problems = down.into_iter().chain(complaints.iter().cloned()).chain(known).collect();
-        shown.nodes.push(row);
+        shown.nodes.push(NodePaths {
+            name: node.name.clone(),
+            site: node.site.clone(),
+            endpoint: node.endpoints.first().map(ToString::to_string),
+            relay: node.is_relay,
+            paths: is_counted.then(|| paths().map(|(_, path)| kind(path)).collect()),
+            problems: down.into_iter().chain(complaints.iter().cloned()).chain(known).collect(),
+        });
         if only.is_some() {
             let details = |peer, path| match path {
                 Path::Inside(at) | Path::Dials(at) => format!("to {at}"),
@@ -82,7 +81,7 @@ fn describe(encryption: PodEncryption, pod_ranges: &[IpNet], nodes: &[Seen], onl
                 _ if encryption == PodEncryption::Off => "podEncryption is off".to_owned(),
                 _ => mesh.advice(node, peer, path),
             };
-            shown.peers = paths().map(|(peer, path)| PeerPath::new(peer.name.clone(), kind(path), details(peer, path))).collect();
+            shown.peers = paths().map(|(peer, path)| PeerPath { name: peer.name.clone(), kind: kind(path), details: details(peer, path) }).collect();
         }
     }
     match only {
@@ -96,7 +95,7 @@ fn kind(path: Path<'_>) -> PathKind {
         Path::Relayed(_) => PathKind::Relayed,
         Path::Plain => PathKind::Plain,
         Path::None => PathKind::Blocked,
-        _ => PathKind::Direct,
+        Path::Inside(_) | Path::Dials(_) | Path::IsDialled(_) | Path::LastResort(_) => PathKind::Direct,
     }
 }
 

@@ -60,7 +60,7 @@ fn is_held(lease: Lease, now: Timestamp) -> bool {
 
 /// `GET /v1/providers`
 pub async fn list(State(app): State<App>, caller: Caller) -> Json<Offers> {
-    Json(running(&app, &caller).await.into())
+    Json(Offers { items: running(&app, &caller).await })
 }
 
 #[cfg(test)]

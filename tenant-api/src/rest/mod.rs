@@ -26,15 +26,15 @@ use crate::{api_keys, kubeconfigs, node_groups, node_tokens, tenants, versions};
 #[rustfmt::skip]
 pub(crate) fn all() -> Vec<Route> {
     vec![
-        post("/v1/tenants", 201, tenants::sign_up_once).named("signUp", "Create an account and its first API key").needs(Open),
+        post("/v1/tenants", 201, tenants::sign_up).named("signUp", "Create an account and its first API key").needs(Open),
         get("/v1/tenants/me", tenants::me).named("getTenant", "Get the account").needs(Any),
         delete("/v1/tenants/me", 202, tenants::leave).named("deleteTenant", "Delete the account and all its clusters").needs(Account(Owner)),
         get("/v1/notifications", crate::logs::notifications::list).named("listNotifications", "List the notifications that fire, and recent ones")
             .needs(Somewhere(Viewer)),
         get("/v1/usage", crate::accounts::monthly_usage::get).named("getMonthlyUsage", "Get what the account used in a month").needs(Account(Viewer)),
 
-        post("/v1/api-keys", 201, api_keys::create_limited).named("createApiKey", "Create an API key").body_is_optional().needs(Account(Owner)),
-        get("/v1/api-keys", api_keys::list_limited).named("listApiKeys", "List API keys").needs(Account(Auditor)),
+        post("/v1/api-keys", 201, api_keys::create).named("createApiKey", "Create an API key").body_is_optional().needs(Account(Owner)),
+        get("/v1/api-keys", api_keys::list).named("listApiKeys", "List API keys").needs(Account(Auditor)),
         delete("/v1/api-keys/{id}", 204, api_keys::revoke).named("revokeApiKey", "Revoke an API key, unless it is the last one")
             .needs(Account(Owner)),
         delete("/v1/api-keys", 204, api_keys::revoke_logins).named("revokeLogins", "Revoke all logins of a user").needs(Account(Owner)),
@@ -77,10 +77,10 @@ pub(crate) fn all() -> Vec<Route> {
         get("/v1/versions", versions::list).named("listVersions", "List the offered Kubernetes versions").needs(Any),
         get("/v1/providers", providers::list).named("listProviders", "List the available node group providers").needs(Any),
 
-        post("/v1/clusters", 202, clusters::create_with_settings).named("createCluster", "Create or clone a cluster").needs(Somewhere(Admin)),
-        get("/v1/clusters", clusters::list_shown).named("listClusters", "List clusters").needs(Any),
-        get("/v1/clusters/{name}", clusters::get_shown).named("getCluster", "Get a cluster, or wait for its next change").needs(Cluster(User)),
-        patch("/v1/clusters/{name}", clusters::patch_shown).named("updateCluster", "Change a cluster's settings")
+        post("/v1/clusters", 202, clusters::create).named("createCluster", "Create or clone a cluster").needs(Somewhere(Admin)),
+        get("/v1/clusters", clusters::list).named("listClusters", "List clusters").needs(Any),
+        get("/v1/clusters/{name}", clusters::get).named("getCluster", "Get a cluster, or wait for its next change").needs(Cluster(User)),
+        patch("/v1/clusters/{name}", clusters::patch).named("updateCluster", "Change a cluster's settings")
             .needs(Cluster(Admin)),
         delete("/v1/clusters/{name}", 202, clusters::delete).named("deleteCluster", "Delete a cluster and everything in it").needs(Cluster(Admin))
             .gives_up_volumes(),
@@ -154,14 +154,14 @@ pub(crate) fn all() -> Vec<Route> {
         delete("/v1/clusters/{name}/kubeconfigs/{id}", 204, kubeconfigs::revoke).named("revokeKubeconfig", "Revoke a kubeconfig")
             .needs(Cluster(Owner)),
 
-        post("/v1/clusters/{name}/node-groups", 202, node_groups::create_if_offered).named("createNodeGroup", "Create a node group")
+        post("/v1/clusters/{name}/node-groups", 202, node_groups::create).named("createNodeGroup", "Create a node group")
             .needs(Cluster(Admin)),
         get("/v1/clusters/{name}/node-groups", node_groups::list).named("listNodeGroups", "List a cluster's node groups").needs(Cluster(Viewer)),
         get("/v1/clusters/{name}/node-groups/{group}", node_groups::get).named("getNodeGroup", "Get a node group, or wait for its next change")
             .needs(Cluster(Viewer)),
-        patch("/v1/clusters/{name}/node-groups/{group}", node_groups::patch_if_offered).named("updateNodeGroup", "Scale or change a node group")
+        patch("/v1/clusters/{name}/node-groups/{group}", node_groups::patch).named("updateNodeGroup", "Scale or change a node group")
             .gives_up_volumes().needs(Cluster(Admin)),
-        delete("/v1/clusters/{name}/node-groups/{group}", 202, node_groups::delete_as_shown)
+        delete("/v1/clusters/{name}/node-groups/{group}", 202, node_groups::delete)
             .named("deleteNodeGroup", "Drain and terminate a group's machines, then delete it").gives_up_volumes().needs(Cluster(Admin)),
         post("/v1/clusters/{name}/node-groups/{group}/roll", 202, node_groups::start_roll)
             .named("rollNodeGroup", "Replace a group's current machines gradually").needs(Cluster(Admin)),

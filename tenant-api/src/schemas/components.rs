@@ -13,16 +13,9 @@ pub fn add<T: ToSchema>(schemas: &mut Vec<Named>) {
     T::schemas(schemas);
 }
 
-/// `components.schemas`. Of several schemas with one name, the first that adds fields to another counts, or else the first.
+/// `components.schemas`.
 pub fn of<'a>(schemas: impl IntoIterator<Item = &'a Named>) -> Value {
-    let mut derived = Map::new();
-    for (name, schema) in schemas {
-        let schema = tidy(json!(schema));
-        if derived.get(name).is_none_or(|known: &Value| known["allOf"].is_null() && !schema["allOf"].is_null()) {
-            derived.insert(name.clone(), schema);
-        }
-    }
-    let derived = Value::Object(derived);
+    let derived: Value = schemas.into_iter().map(|(name, schema)| (name.clone(), tidy(json!(schema)))).collect();
     let named = derived.as_object().into_iter().flatten();
     let mut schemas: Value = named.map(|(name, schema)| (name.clone(), merge_flattened(schema, &derived))).collect();
     // A new group has the fields of a patch, but no machines yet.

@@ -6,14 +6,14 @@ use std::sync::LazyLock;
 
 use serde_json::{Value, json};
 use wheelhouse_kinds::fleet::cluster::settings::Setting;
-use wheelhouse_tenant_types::{ClusterPatch, NewClusterRequest, NodeGroup, NodeGroupRequest, ShownCluster};
+use wheelhouse_tenant_types::{Cluster, ClusterPatch, ClusterRequest, NodeGroup, NodeGroupRequest};
 
 use super::components::{self, add, resolve};
 
 /// The schemas that the objects take their fields from, as the OpenAPI document has them.
 pub static SCHEMAS: LazyLock<Value> = LazyLock::new(|| {
     let mut schemas = Vec::new();
-    for add in [add::<NewClusterRequest>, add::<ClusterPatch>, add::<ShownCluster>, add::<NodeGroupRequest>, add::<NodeGroup>] {
+    for add in [add::<ClusterRequest>, add::<ClusterPatch>, add::<Cluster>, add::<NodeGroupRequest>, add::<NodeGroup>] {
         add(&mut schemas);
     }
     components::of(&schemas)
@@ -60,9 +60,10 @@ pub fn field(schema: &str, name: &str) -> Value {
     structural(&SCHEMAS[schema]["properties"][name], &SCHEMAS)
 }
 
-/// Kubernetes' schemas have no references, and one type for each value.
+/// Kubernetes' schemas have no references, one type for each value, and no `additionalProperties: false`.
 pub fn structural(schema: &Value, schemas: &Value) -> Value {
     let mut plain = resolve(schema, schemas).clone();
+    plain.as_object_mut().into_iter().for_each(|keywords| keywords.retain(|keyword, value| keyword != "additionalProperties" || *value != false));
     for (keyword, value) in plain.as_object_mut().into_iter().flatten() {
         match (keyword.as_str(), value) {
             ("type", names) if names.is_array() => *names = names[0].take(),

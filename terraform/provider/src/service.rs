@@ -134,7 +134,7 @@ pub async fn parent(cx: &Context, name: &str, id: Option<&str>) -> Result<Option
     Ok(cluster.filter(|cluster| cluster.state != ClusterState::Deleting && id.is_none_or(|id| id == cluster.id)))
 }
 
-/// Fails at once for a suspended cluster. An older service answers requests for its credentials with a 503, which would be retried for a minute.
+/// Fails at once for a suspended cluster. The tenant API's own refusal would not name Terraform's remedy.
 pub fn running(cluster: &Cluster) -> Result<(), CallError> {
     if !cluster.suspended {
         return Ok(());

@@ -9,7 +9,6 @@ use crate::Member;
 /// What is unsafe about a provider's settings, or does not fit its discovery document.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct ProviderWarnings {
     /// Each says what to change.
     pub warnings: Vec<String>,

@@ -35,7 +35,6 @@ const MAX_RELAYS: usize = 16;
 
 /// How one node reaches another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Path<'a> {
     /// WireGuard, to the peer's internal address at the same site.
     Inside(SocketAddr),
@@ -53,7 +52,6 @@ pub enum Path<'a> {
 
 /// Why a node has no part in the mesh.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Exclusion<'a> {
     NoKey,
     NoPodCidr,

@@ -26,7 +26,6 @@ const QUOTED_CHARS: usize = 60;
 
 /// An invalid annotation counts as absent, and is named in `mistakes`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct MeshNode {
     pub name: String,
     /// In seconds since 1970.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::json;
-use wheelhouse_tenant_client::types::{AccountSettingsPatch, Tenant};
+use wheelhouse_tenant_client::types::{SettingsPatch, Tenant};
 use wheelhouse_tenant_client::{Config, resolve};
 
 use super::cluster::confirm;
@@ -62,12 +62,11 @@ pub async fn run(connection: &Connection, output: Output, command: Command) -> R
         Command::Show if account_of(&profile.api_key).is_some() => show_with_identity(&api, output, account).await?,
         Command::Show => output::one(output, &account, &COLUMNS),
         Command::Settings { max_credential_days, default_cluster_ttl } => {
-            let mut patch = AccountSettingsPatch::default();
-            patch.patch.max_credential_days = max_credential_days;
-            patch.default_cluster_ttl_seconds = default_cluster_ttl.map(|ttl| ttl.0.unwrap_or_default().as_secs());
-            let is_empty = patch == AccountSettingsPatch::default();
-            let settings = if is_empty { api.account_settings().await? } else { api.patch_account_settings(&patch).await? };
-            let limit = settings.settings.max_credential_days.map_or_else(|| "no limit".to_owned(), |days| days.to_string());
+            let default_cluster_ttl_seconds = default_cluster_ttl.map(|ttl| ttl.0.unwrap_or_default().as_secs());
+            let patch = SettingsPatch { max_credential_days, default_cluster_ttl_seconds };
+            let is_empty = patch == SettingsPatch::default();
+            let settings = if is_empty { api.settings().await? } else { api.patch_settings(&patch).await? };
+            let limit = settings.max_credential_days.map_or_else(|| "no limit".to_owned(), |days| days.to_string());
             let ttl = settings.default_cluster_ttl_seconds.map(|seconds| expiry::text(Duration::from_secs(seconds)));
             let ttl = ttl.map(|ttl| format!("\nDefault time to live of new clusters: {ttl}. They are then deleted with all their volumes."));
             let ttl = ttl.or(default_cluster_ttl.map(|_| "\nDefault time to live of new clusters: none".to_owned())).unwrap_or_default();

@@ -26,7 +26,7 @@ pub struct Options {
 /// Creates an API key that is limited to Cluster and NodeGroup objects, and prints or saves a kubeconfig with it.
 pub async fn run(api: &Api, profile: &Profile, account_id: &str, output: Output, options: Options) -> Result<(), CliError> {
     let file = options.save.map(|file| file.map_or_else(kubeconfig::default_path, Ok)).transpose()?;
-    let key = api.create_api_key(&ApiKeyRequest { description: options.description, scope: Scope::Kubernetes }).await?;
+    let key = api.create_api_key(&ApiKeyRequest { description: options.description, scope: Scope::Kubernetes, ..ApiKeyRequest::default() }).await?;
     let id = &key.key.id;
     let context = format!("wheelhouse-account-{account_id}");
     let config = Kubeconfig {

@@ -40,7 +40,7 @@ pub async fn show(api: &Api, output: Output, cluster: &str) -> Result<(), CliErr
 
 pub async fn upgrade(api: &Api, output: Output, cluster: &str, trial: Option<Duration>, limit: Duration) -> Result<(), CliError> {
     let seconds = trial.map(|trial| u32::try_from(trial.as_secs()).unwrap_or(u32::MAX));
-    let request = AgentUpgradeRequest::with_trial_seconds(seconds);
+    let request = AgentUpgradeRequest { trial_seconds: seconds };
     // Busy hosts may still be hashing a new build. Repeating the order is safe.
     retry::within(ORDER_TIMEOUT, Duration::from_secs(1), || api.upgrade_agents(cluster, &request), |error: &ApiError| error.code() == 503).await?;
     let mut progress = Progress::default();

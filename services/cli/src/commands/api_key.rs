@@ -1,7 +1,7 @@
 //! `wheelhouse api-key …`
 
 use serde_json::json;
-use wheelhouse_tenant_client::types::{self, ApiKeyRequest, LimitedKeyRequest, RoleKeyRequest};
+use wheelhouse_tenant_client::types::{self, ApiKeyRequest, Scope};
 
 use crate::api::{self, Reply};
 use crate::args::{ApiKey, Connection, Output};
@@ -22,17 +22,17 @@ const WIDE: [output::Column<Reply<types::ApiKey>>; 2] =
     [("CREATED BY", |k| k.created_by.clone().unwrap_or_default()), ("LAST USED", |k| since(k.last_used_at.as_deref()))];
 
 fn max_cluster_ttl(key: &Reply<types::ApiKey>) -> String {
-    key.json["maxClusterTTLSeconds"].as_u64().map(|seconds| super::expiry::text(std::time::Duration::from_secs(seconds))).unwrap_or_default()
+    key.max_cluster_ttl_seconds.map(|seconds| super::expiry::text(std::time::Duration::from_secs(seconds))).unwrap_or_default()
 }
 
 pub async fn run(connection: &Connection, output: Output, command: ApiKey) -> Result<(), CliError> {
     let api = api::connect(connection)?;
     match command {
         ApiKey::Create { description, role, clusters, ttl, max_cluster_ttl } => {
-            let key = ApiKeyRequest { description, ..ApiKeyRequest::default() };
             let clusters = (!clusters.is_empty()).then_some(clusters);
-            let request = RoleKeyRequest { key, role, clusters, ttl_seconds: ttl.map(|ttl| ttl.as_secs()) };
-            let key = api.create_limited_key(&LimitedKeyRequest::new(request, max_cluster_ttl.map(|ttl| ttl.as_secs()))).await?;
+            let [ttl_seconds, max_cluster_ttl_seconds] = [ttl, max_cluster_ttl].map(|ttl| ttl.map(|ttl| ttl.as_secs()));
+            let request = ApiKeyRequest { description, scope: Scope::Account, role, clusters, ttl_seconds, max_cluster_ttl_seconds };
+            let key = api.create_api_key(&request).await?;
             output::credential(output, &key, &key.text);
         }
         ApiKey::List => {

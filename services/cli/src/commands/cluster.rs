@@ -60,8 +60,13 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
             let pod_cidr: Vec<String> = pod_cidr.iter().map(|text| range("--pod-cidr", text, parse::pod_cidr)).collect::<Result<_, _>>()?;
             let service_cidr = service_cidr.map(|text| range("--service-cidr", &text, parse::service_cidr)).transpose()?;
             let network = NetworkRequest { pod_cidr: pod_cidr.first().cloned(), service_cidr, dns };
-            // An older service refuses the newer fields, so they are only sent if they are set.
-            let request = ClusterRequest {
+            let mut settings = super::cluster_settings::combined(set, Vec::new())?;
+            if dual_stack {
+                let mut seed = [0; 16];
+                aws_lc_rs::rand::fill(&mut seed).map_err(|_| CliError::Failed("failed to draw a random IPv6 range".to_owned()))?;
+                settings.make_dual_stack(&seed);
+            }
+            let mut request = ClusterRequest {
                 name: name.clone(),
                 replicas: Some(replicas.into()),
                 version: version.as_deref().map(parse::version),
@@ -69,21 +74,12 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
                 additional_pod_cidrs: (pod_cidr.len() > 1).then(|| pod_cidr[1..].to_vec()),
                 from: from.map(|from| CloneSource { cluster: from.cluster, at: Some(from.at.to_string()) }),
                 deletion_protection: deletion_protection.then_some(true),
+                allowed_addresses: (!allow.is_empty()).then_some(allow),
+                settings: Some(settings),
+                ..ClusterRequest::default()
             };
-            let allowed_addresses = (!allow.is_empty()).then_some(allow);
-            let request = types::ClusterAccessRequest { cluster: request, public_issuer: None, allowed_addresses };
-            let mut settings = super::cluster_settings::combined(set, Vec::new())?;
-            if dual_stack {
-                let mut seed = [0; 16];
-                aws_lc_rs::rand::fill(&mut seed).map_err(|_| CliError::Failed("failed to draw a random IPv6 range".to_owned()))?;
-                settings.make_dual_stack(&seed);
-            }
-            let mut request = types::NewClusterRequest::new(request, settings);
             ttl.map_or(Ok(()), |ttl| ttl.add_to(&mut request))?;
-            let mut cluster = api.create_cluster_with_settings(&request).await?;
-            if request.ttl_seconds.is_some() && cluster.expires_at().is_none() {
-                return Err(CliError::Failed(format!("cluster {name} was created without its time to live; delete it, or run `wheelhouse cluster extend`")));
-            }
+            let mut cluster = api.create_cluster(&request).await?;
             // Before the wait, which may fail or be interrupted.
             expiry::notice(&cluster).inspect(|notice| output::hint(notice));
             if let Some(limit) = wait.wait {
@@ -199,8 +195,8 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
 
 /// The last column appears only if a cluster expires, so that scripts find the others where they were.
 fn columns(output: Output, clusters: &[Reply<types::Cluster>]) -> Vec<output::Column<Reply<types::Cluster>>> {
-    let expires: output::Column<Reply<types::Cluster>> = ("EXPIRES IN", |c| c.expires_at().map(expiry::left).unwrap_or_default());
-    output.columns(&COLUMNS, &WIDE).into_iter().chain(clusters.iter().any(|cluster| cluster.expires_at().is_some()).then_some(expires)).collect()
+    let expires: output::Column<Reply<types::Cluster>> = ("EXPIRES IN", |c| c.expires_at.as_deref().map(expiry::left).unwrap_or_default());
+    output.columns(&COLUMNS, &WIDE).into_iter().chain(clusters.iter().any(|cluster| cluster.expires_at.is_some()).then_some(expires)).collect()
 }
 
 /// All pod ranges, in the order of their use.

@@ -69,9 +69,8 @@ pub fn change(text: &str) -> Result<(String, Value), String> {
     Ok((setting.name.to_owned(), setting.parse(value).map_err(|rule| format!("{} {rule}", setting.name))?))
 }
 
-/// Sends the default, because an older service refuses null.
 fn reset(name: &str) -> Result<(String, Value), String> {
-    named(name).map(|setting| (setting.name.to_owned(), setting.default_value()))
+    named(name).map(|setting| (setting.name.to_owned(), Value::Null))
 }
 
 fn named(name: &str) -> Result<&'static Setting, String> {

@@ -5,7 +5,6 @@ use std::time::Duration;
 use serde_json::Value;
 use wheelhouse_client::{ClientError, ListOptions, kubeconfig};
 
-use super::cluster::{discard, issue};
 use super::token::kubeconfig::temporary;
 use crate::api::Api;
 use crate::args::Output;
@@ -13,7 +12,7 @@ use crate::error::CliError;
 use crate::output::{self, since, text};
 use crate::retry;
 
-/// Bounds the listing, and how long the kubeconfig stays valid if this process is killed before it revokes it.
+/// Bounds the listing.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A follower rejects a new kubeconfig until it has applied the write that created it, so a 401 is retried for this long.
@@ -37,19 +36,8 @@ const COLUMNS: [output::Column; 6] = [
 
 /// Prints the events of `namespace`, or of all namespaces if it is empty.
 pub async fn list(api: &Api, output: Output, cluster: &str, namespace: &str, only_warnings: bool) -> Result<(), CliError> {
-    let (kubeconfig, certificate) = match temporary(api, cluster).await {
-        // An older service answers 404, and a newer one 409 until all its hosts are upgraded. Both still issue certificates.
-        Err(refusal @ CliError::Refused { code: 404 | 409, .. }) => match issue(api, cluster, Some(TIMEOUT)).await {
-            Ok(issued) => (issued.kubeconfig.clone(), Some(issued)),
-            Err(CliError::Refused { code: 403, .. }) => return Err(refusal),
-            Err(error) => return Err(error),
-        },
-        result => (result?, None),
-    };
+    let kubeconfig = temporary(api, cluster).await?;
     let read = tokio::time::timeout(TIMEOUT, read(&kubeconfig, namespace)).await;
-    if let Some(issued) = certificate {
-        discard(api, cluster, &issued).await;
-    }
     let read = read.unwrap_or_else(|elapsed| Err(elapsed.to_string()));
     let mut events = read.map_err(|reason| CliError::Failed(format!("cannot list the events of cluster {cluster}: {reason}")))?;
     events.retain(|event| !only_warnings || event["type"] == "Warning");

@@ -5,9 +5,9 @@ use std::time::Duration;
 use wheelhouse_kinds::fleet::cluster::settings::SettingType;
 use wheelhouse_kinds::fleet::cluster::settings::table::EXPIRES_AT;
 use wheelhouse_kinds::fleet::cluster::unattended::TIME_TO_LIVE;
-use wheelhouse_tenant_client::types::{Cluster, ExtendRequest, NewClusterRequest, Setting, SettingValues};
+use wheelhouse_tenant_client::types::{Cluster, ClusterRequest, ExtendRequest, Setting, SettingValues};
 
-use crate::api::{Api, Reply};
+use crate::api::Api;
 use crate::args::Output;
 use crate::error::CliError;
 use crate::output;
@@ -38,7 +38,7 @@ impl Ttl {
         if is_none { Ok(Self(None)) } else { duration(text).map(|ttl| Self(Some(ttl))).map_err(|rule| format!("{rule}, or none")) }
     }
 
-    pub fn add_to(self, request: &mut NewClusterRequest) -> Result<(), CliError> {
+    pub fn add_to(self, request: &mut ClusterRequest) -> Result<(), CliError> {
         if request.settings.as_ref().is_some_and(|settings| settings.values.contains_key(EXPIRES_AT.setting.name)) {
             return Err(CliError::Usage("cannot use both --ttl and --set expiresAt".to_owned()));
         }
@@ -56,7 +56,7 @@ fn no_expiry() -> SettingValues {
 
 pub async fn run(api: &Api, output: Output, Options { name, ttl }: Options) -> Result<(), CliError> {
     let cluster = match ttl.0 {
-        Some(ttl) => api.extend_cluster(&name, &ExtendRequest::new(ttl.as_secs())).await?,
+        Some(ttl) => api.extend_cluster(&name, &ExtendRequest { ttl_seconds: ttl.as_secs() }).await?,
         None => {
             api.patch_cluster_settings(&name, &no_expiry()).await?;
             api.cluster(&name).await?
@@ -67,8 +67,8 @@ pub async fn run(api: &Api, output: Output, Options { name, ttl }: Options) -> R
 }
 
 /// What the user has consented to.
-pub fn notice(cluster: &Reply<Cluster>) -> Option<String> {
-    Some(consent(&cluster.name, cluster.expires_at()?))
+pub fn notice(cluster: &Cluster) -> Option<String> {
+    Some(consent(&cluster.name, cluster.expires_at.as_deref()?))
 }
 
 pub fn consent(cluster: &str, at: &str) -> String {

@@ -124,7 +124,7 @@ async fn remove(api: &Api, output: Output, id: Option<String>, user: Option<Stri
     let grants: Vec<Grant> = members.iter().map(|member| Grant { role: member.role.clone(), clusters: member.clusters.clone() }).collect();
     let removed = json!({"id": first.id, "state": "Removed", "items": members});
     output::result(output, &removed, &format!("Removed from {name}: {}.", describe(&grants)));
-    // An older service has no such list, and owners who have removed themselves may not read it.
+    // Owners who have removed themselves may not read the list.
     if first.user.is_some()
         && let Ok(found) = api.credentials(Some(name)).await
     {

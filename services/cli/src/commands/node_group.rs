@@ -94,7 +94,7 @@ pub async fn run(connection: &Connection, output: Output, command: NodeGroup) ->
             settled(&api, output, &cluster, &name, group, wait.wait).await?;
         }
         NodeGroup::Providers => {
-            let offers = api.provider_offers().await?;
+            let offers = api.providers().await?;
             output::list(output, &offers.items, &PROVIDERS, "No provider is running. Ask the operator to start one.");
         }
         NodeGroup::Discard { cluster, name, instance, yes } => {

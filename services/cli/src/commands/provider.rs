@@ -127,7 +127,7 @@ async fn add(api: &Api, output: Output, options: &Add) -> Result<(), CliError> {
     let saved = if options.replace { api.replace_identity_provider(&request).await } else { api.create_identity_provider(&request).await };
     let provider = saved.map_err(|error| suggest_replace(error.into()))?;
     output::one(output, &provider, &COLUMNS);
-    // An older service does not compare the settings with the issuer's.
+    // The provider is saved, so a failed comparison with its issuer does not fail the command.
     let checked = api.identity_provider_warnings(&provider.name).await;
     warn(&provider.name, &checked.map_or_else(|_| provider.warnings(), |found| found.value.warnings));
     if let Some(login) = &provider.login {

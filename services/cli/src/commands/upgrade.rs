@@ -22,9 +22,6 @@ const RETRY_TIMEOUT: Duration = Duration::from_secs(15);
 const RETRY_DELAY: Duration = Duration::from_millis(500);
 const KEY_LENGTH: usize = 24;
 
-const TERRAFORM_WARNING: &str = "warning: if Terraform manages this cluster, update the provider and then `version` before the next apply; \
-    provider 0.2.0 and older REPLACE a cluster whose version differs from the configured one";
-
 #[derive(Debug, clap::Args)]
 #[command(disable_version_flag = true)]
 pub struct Upgrade {
@@ -109,9 +106,6 @@ pub async fn upgrade(api: &Api, output: Output, args: Upgrade) -> Result<(), Cli
     }
     if rehearse && result.from != result.to {
         return rehearsal::run(api, output, result.value, keep, timeout.wait).await;
-    }
-    if result.from != result.to {
-        output::hint(TERRAFORM_WARNING);
     }
     finish(api, output, Direction::Up, result, timeout.wait).await
 }

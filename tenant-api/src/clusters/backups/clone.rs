@@ -2,30 +2,29 @@
 
 use axum::Json;
 use axum::extract::{Path, State};
-use serde_json::{Value, json};
+use serde_json::json;
 use wheelhouse_base::Moment;
 use wheelhouse_kinds::fleet::cluster::ClusterSpec;
 use wheelhouse_kinds::fleet::cluster::backup::Origin;
 use wheelhouse_kinds::fleet::cluster::settings::table::ADDITIONAL_POD_CIDRS;
 use wheelhouse_kinds::fleet::{Cluster, Role};
-pub use wheelhouse_tenant_types::CloneSource as Source;
-use wheelhouse_tenant_types::ShownCluster;
+use wheelhouse_tenant_types::{CloneSource, Cluster as PublicCluster, ClusterRequest, NetworkRequest, SettingValues};
 
 use super::{past_moment, require_archive, require_not_deleting, require_on_both};
 use crate::auth::Caller;
-use crate::clusters::{self, Create, Extras, allowed_addresses, cluster_settings, find, issuer, shown};
+use crate::clusters::{self, allowed_addresses, cluster_settings, find, issuer, public};
 use crate::idempotency::Idempotency;
 use crate::problem::Problem;
 use crate::state::App;
 use crate::versions;
 
 /// Creates a held clone. A suspended source is fine, because the clone reads only the archive.
-pub(crate) async fn make(
+pub(in crate::clusters) async fn make(
     app: &App,
     caller: &Caller,
-    mut request: Create,
-    from: &Source,
-    extras: Extras,
+    mut request: ClusterRequest,
+    from: &CloneSource,
+    settings: &SettingValues,
     idempotency: &Idempotency,
 ) -> Result<Cluster, Problem> {
     caller.require(Role::Admin, &request.name)?;
@@ -40,18 +39,18 @@ pub(crate) async fn make(
     let source = find(caller, &from.cluster).await?;
     require_on_both(caller, source.name(), &request.name)?;
     require_not_deleting(&source)?;
-    let settings = cluster_settings::checked(app, caller, &request.name, &extras.settings)?;
+    let settings = cluster_settings::checked(app, caller, &request.name, settings)?;
     // `spec` checks the ranges against those of the source.
     request.additional_pod_cidrs = serde_json::from_value(settings[ADDITIONAL_POD_CIDRS.setting.name].clone()).ok().or(request.additional_pod_cidrs);
     let spec = ClusterSpec {
-        public_issuer: Some(issuer::base(app, extras.public_issuer.unwrap_or(source.public_issuer().is_some()), source.public_issuer())?),
-        allowed_addresses: Some(addresses(caller, &source, &request.name, extras.allowed_addresses)?),
+        public_issuer: Some(issuer::base(app, request.public_issuer.unwrap_or(source.public_issuer().is_some()), source.public_issuer())?),
+        allowed_addresses: Some(addresses(caller, &source, &request.name, request.allowed_addresses.take())?),
         ..spec(&source, at, &request)?
     };
     require_archive(app, caller, &source).await?;
     let mut fields = Cluster { spec, ..source.cloned_at(at) }.fields();
     wheelhouse_meta::patch::merge_value(&mut fields, settings);
-    clusters::expiry::add_to_new(app, caller, &mut fields, extras.ttl_seconds).await?;
+    clusters::expiry::add_to_new(app, caller, &mut fields, request.ttl_seconds).await?;
     clusters::submit(caller, &request.name, fields, idempotency).await
 }
 
@@ -70,17 +69,16 @@ fn addresses(caller: &Caller, source: &Cluster, name: &str, asked: Option<Vec<St
 
 /// The stored objects contain addresses, so a request may repeat the source's network but not change it. Only the archive knows the version
 /// of an earlier moment: the fleet corrects `version` to it, or fails a clone that asks for an older one.
-fn spec(source: &Cluster, at: Moment, request: &Create) -> Result<ClusterSpec, Problem> {
+fn spec(source: &Cluster, at: Moment, request: &ClusterRequest) -> Result<ClusterSpec, Problem> {
     let ClusterSpec { version, network, .. } = source.spec.clone();
     let minor = request.version.as_deref().filter(|asked| !asked.is_empty()).map(|asked| versions::minor("version", asked)).transpose()?;
     if at == Moment::Latest && minor.is_some() && minor < source.minor() {
         return Err(Problem::invalid("version", format!("a clone cannot be older than its source, which has {version}")));
     }
     let asked_version = minor.map(|minor| minor.to_string());
-    let inherited = json!(network);
-    let repeats =
-        |asked: &Value| asked.as_object().is_some_and(|asked| asked.iter().all(|(name, value)| value.is_null() || inherited[name] == *value));
-    if request.network.as_ref().is_some_and(|asked| !repeats(asked)) {
+    let NetworkRequest { pod_cidr, service_cidr, dns } = request.network.clone().unwrap_or_default();
+    let pairs = [(pod_cidr, network.pod_cidr), (service_cidr, network.service_cidr), (dns, network.dns)];
+    if pairs.into_iter().any(|(asked, inherited)| asked.is_some_and(|asked| asked != inherited)) {
         return Err(Problem::invalid("network", "a clone has the network of its source; omit this field"));
     }
     let inherited = source.additional_pod_cidrs();
@@ -102,12 +100,14 @@ pub async fn lift_hold(caller: &Caller, name: &str) -> Result<Cluster, Problem> 
 }
 
 /// `POST /v1/clusters/{name}/release`
-pub async fn release(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<Json<ShownCluster>, Problem> {
-    Ok(Json(shown(&app, &lift_hold(&caller, &name).await?)))
+pub async fn release(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<Json<PublicCluster>, Problem> {
+    Ok(Json(public(&app, &lift_hold(&caller, &name).await?)))
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::Value;
+
     use super::*;
 
     fn source() -> Cluster {
@@ -124,7 +124,7 @@ mod tests {
             "replicas": 0, "version": "v1.36", "network": source().spec.network, "issuer": "https://issuer.test", "storageQuotaBytes": 1 << 30,
             "held": true, "origin": Origin::clone_of(source().cluster_id(), Moment::Revision(7)),
         });
-        assert_eq!(spec(&source(), Moment::Revision(7), &Create::default()).map(|spec| json!(spec)), Ok(expected));
+        assert_eq!(spec(&source(), Moment::Revision(7), &ClusterRequest::default()).map(|spec| json!(spec)), Ok(expected));
     }
 
     #[test]
@@ -132,7 +132,7 @@ mod tests {
         let mut source = source();
         source.spec.additional_pod_cidrs = Some(vec!["10.1.0.0/16".into()]);
         let ranges = |asked: Value| {
-            let request = Create { additional_pod_cidrs: serde_json::from_value(asked).unwrap(), ..Create::default() };
+            let request = ClusterRequest { additional_pod_cidrs: serde_json::from_value(asked).unwrap(), ..ClusterRequest::default() };
             spec(&source, Moment::Latest, &request).ok().and_then(|spec| spec.additional_pod_cidrs).map(|ranges| ranges.len())
         };
         assert_eq!([Value::Null, json!(["10.1.0.0/16", "10.2.0.0/16"]), json!(["10.2.0.0/16"])].map(ranges), [Some(1), Some(2), None]);
@@ -141,7 +141,7 @@ mod tests {
     #[test]
     fn clone_may_be_newer_than_its_source_and_older_only_at_an_earlier_moment() {
         let versions = |at, asked: &str| {
-            let spec = spec(&source(), at, &Create { version: Some(asked.into()), ..Create::default() }).ok()?;
+            let spec = spec(&source(), at, &ClusterRequest { version: Some(asked.into()), ..ClusterRequest::default() }).ok()?;
             Some(format!("{} {}", spec.version, spec.origin?.version))
         };
         assert_eq!(versions(Moment::Latest, "1.37").as_deref(), Some("v1.37 v1.37"));
@@ -151,8 +151,11 @@ mod tests {
 
     #[test]
     fn network_may_be_repeated_but_not_changed() {
-        let accepts = |network| spec(&source(), Moment::Latest, &Create { network: Some(network), ..Create::default() }).is_ok();
+        let accepts = |network| {
+            spec(&source(), Moment::Latest, &ClusterRequest { network: serde_json::from_value(network).unwrap(), ..ClusterRequest::default() })
+                .is_ok()
+        };
         assert!(accepts(json!({"podCIDR": "10.8.0.0/16", "dns": null})));
-        assert!(!accepts(json!({"podCIDR": "10.9.0.0/16"})) && !accepts(json!({"other": "x"})) && !accepts(json!("x")));
+        assert!(!accepts(json!({"podCIDR": "10.9.0.0/16"})) && !accepts(json!({"dns": "10.96.0.53"})));
     }
 }

@@ -8,37 +8,24 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use k8s_openapi::api::core::v1::ConfigMap;
-use serde::Serialize;
 use serde_json::Value;
-use utoipa::ToSchema;
 use wheelhouse_base::{ClusterId, Moment, Timestamp};
 use wheelhouse_client::{Api, ListOptions};
 use wheelhouse_kinds::fleet::cluster::backup::{DELETED_LABEL, DeletedCluster, Origin, OriginKind};
 use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
 use wheelhouse_kinds::fleet::{Cluster, Role, annotations};
 pub use wheelhouse_tenant_types::DeletedCluster as PublicDeleted;
-use wheelhouse_tenant_types::UndeleteRequest;
+use wheelhouse_tenant_types::{DeletedClusters, UndeleteRequest};
 
 use super::{claim, require_on_both};
 use crate::auth::Caller;
-use crate::clusters::{self, Accepted, shown};
+use crate::clusters::{self, Accepted, public};
 use crate::idempotency::{Idempotency, reused};
 use crate::pages::{Items, OptionalPage, Page, Sent};
 use crate::problem::Problem;
 use crate::state::App;
 
 const WHAT: &str = "deleted cluster";
-
-/// The clusters that can be undeleted.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = DeletedClusters)]
-pub struct DeletedPage {
-    /// Newest first.
-    items: Vec<PublicDeleted>,
-    /// Token for the next page. Absent on the last page.
-    #[serde(rename = "continue", skip_serializing_if = "Option::is_none")]
-    next: Option<String>,
-}
 
 /// The clusters that can be undeleted now and that the caller may view, newest first. `None` selects all of them.
 pub async fn visible(app: &App, caller: &Caller, page: Option<&Page>) -> Result<Items<PublicDeleted>, Problem> {
@@ -78,16 +65,16 @@ pub(crate) async fn addresses_of_namesake(caller: &Caller, name: &str) -> Result
 }
 
 /// `GET /v1/deleted-clusters`
-pub async fn list(State(app): State<App>, caller: Caller, Query(query): Query<OptionalPage>) -> Result<Json<DeletedPage>, Problem> {
+pub async fn list(State(app): State<App>, caller: Caller, Query(query): Query<OptionalPage>) -> Result<Json<DeletedClusters>, Problem> {
     let Items { items, next } = visible(&app, &caller, query.page().as_ref()).await?;
-    Ok(Json(DeletedPage { items, next }))
+    Ok(Json(DeletedClusters { items, next }))
 }
 
 /// `POST /v1/deleted-clusters/{id}/undelete`
 pub async fn undelete(State(app): State<App>, caller: Caller, Path(id): Path<String>, headers: HeaderMap, sent: Sent<UndeleteRequest>) -> Accepted {
     let request = sent.read()?;
     let cluster = bring_back(&app, &caller, &id, request.name.as_deref(), &Idempotency::of_request(&headers, &sent.bytes)?).await?;
-    Ok((StatusCode::ACCEPTED, Json(shown(&app, &cluster))))
+    Ok((StatusCode::ACCEPTED, Json(public(&app, &cluster))))
 }
 
 /// Creates a Cluster with the deleted one's id and keys. `name` defaults to the old name.

@@ -14,7 +14,7 @@ use wheelhouse_tenant_types::RestoreRequest;
 
 use super::{has_archived_condition, past_moment, require_archive, require_not_deleting};
 use crate::auth::Caller;
-use crate::clusters::{Accepted, OnCluster, PublicRestore, WRITE_ATTEMPTS, find, order_patch, ready_replicas, shown};
+use crate::clusters::{Accepted, OnCluster, PublicRestore, WRITE_ATTEMPTS, find, order_patch, public, ready_replicas};
 use crate::idempotency::{Idempotency, reused};
 use crate::pages::Sent;
 use crate::problem::Problem;
@@ -47,7 +47,7 @@ pub async fn post(OnCluster(app, caller, cluster): OnCluster, headers: HeaderMap
         None => return Err(Problem::invalid("at", "is required: a time in RFC 3339, a revision, or \"latest\"")),
     };
     let cluster = start(&app, &caller, cluster, at, request.lost, &Idempotency::of(&headers)?).await?;
-    Ok((StatusCode::ACCEPTED, Json(shown(&app, &cluster))))
+    Ok((StatusCode::ACCEPTED, Json(public(&app, &cluster))))
 }
 
 /// Orders the restore. The write is conditional on the version that was checked, so of two concurrent restores one gets a 409.

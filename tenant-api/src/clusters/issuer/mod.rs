@@ -13,7 +13,7 @@ use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_kinds::fleet::annotations::ROTATE_ISSUER_KEY;
 
 use crate::auth::Caller;
-use crate::clusters::{Accepted, find, shown};
+use crate::clusters::{Accepted, find, public};
 pub use crate::config::issuer::IssuerFlags;
 use crate::config::issuer::origin;
 use crate::problem::Problem;
@@ -78,7 +78,7 @@ pub(crate) async fn start_rotation(caller: &Caller, name: &str) -> Result<Cluste
 
 /// `POST /v1/clusters/{name}/issuer/rotate`
 pub(crate) async fn rotate(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Accepted {
-    Ok((StatusCode::ACCEPTED, Json(shown(&app, &start_rotation(&caller, &name).await?))))
+    Ok((StatusCode::ACCEPTED, Json(public(&app, &start_rotation(&caller, &name).await?))))
 }
 
 #[cfg(test)]

@@ -4,11 +4,12 @@ use axum::extract::Path;
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
+use wheelhouse_tenant_types::{CloneSource, ClusterRequest};
 
 use super::form_page;
 use super::moment::{Choice, Picker};
-use crate::clusters::backups::clone::{self, Source};
-use crate::clusters::{Create, Extras, PublicCluster};
+use crate::clusters::backups::clone;
+use crate::clusters::{self, PublicCluster};
 use crate::console::form::Submitted;
 use crate::console::frame::ClusterPage;
 use crate::console::named_settings::{self, Typed};
@@ -65,12 +66,12 @@ pub async fn page(session: Session, Path(name): Path<String>) -> Result<Response
 pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Fields>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, once } = form;
     let page = ClusterPage::find(&session, &name).await?;
-    let request = Create { name: fields.name.trim().to_owned(), ..Create::default() };
     let made = async {
         let at = fields.choice.optional("from.at", &fields.at, session.app.clock.now())?;
-        let from = Source { cluster: name, at: at.map(|at| at.to_string()) };
-        let extras = Extras { settings: named_settings::given(&fields.settings)?, ..Extras::default() };
-        clone::make(&session.app, &session.caller, request, &from, extras, &once.idempotency()).await
+        let from = Some(CloneSource { cluster: name, at: at.map(|at| at.to_string()) });
+        let settings = Some(named_settings::given(&fields.settings)?);
+        let request = ClusterRequest { name: fields.name.trim().to_owned(), from, settings, ..ClusterRequest::default() };
+        clusters::make(&session.app, &session.caller, request, &once.idempotency()).await
     };
     Ok(match made.await {
         Ok(clone) => Redirect::to(&format!("/clusters/{}/backups", clone.name())).into_response(),

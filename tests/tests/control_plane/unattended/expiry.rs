@@ -5,6 +5,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 use wheelhouse_base::{Clock, Moment, SystemClock, Timestamp};
+use wheelhouse_kinds::fleet::cluster::DEFAULT_VERSION;
 use wheelhouse_tests::process::HOSTS;
 use wheelhouse_tests::unattended::{expire_in, operator};
 use wheelhouse_tests::{Machine, Options, Ran, Request, Service, Tenant, binary, clock, holds, observe, until};
@@ -41,6 +42,7 @@ fn cluster_of_a_killed_job_is_announced_deleted_in_its_authors_name_and_can_be_u
     let owner = service.tenant("first");
     owner.run(&["cluster", "create", "golden", "--wait"]).ok();
     let key = owner.run(&["api-key", "create", "--role=admin", "--cluster=pr-*,golden", "--max-cluster-ttl=8h", "-o", "json"]).json();
+    assert_eq!(key["maxClusterTTLSeconds"], 8 * 3600);
     let job = owner.with_key(key["key"].as_str().unwrap());
 
     let ran = run_recipe(&service, key["key"].as_str().unwrap());
@@ -50,6 +52,8 @@ fn cluster_of_a_killed_job_is_announced_deleted_in_its_authors_name_and_can_be_u
     job.run(&["cluster", "extend", "pr-412", "--ttl=1m"]).ok();
     let expires = time(&owner.api().get("/v1/clusters/pr-412").json()["expiresAt"]).unwrap();
     assert!(owner.run(&["cluster", "list"]).ok().contains("EXPIRES IN"));
+    let unchanged = owner.api().send(&Request::new("POST", "/v1/clusters/pr-412/upgrade", json!({"to": DEFAULT_VERSION}).to_string())).json();
+    assert_eq!(time(&unchanged["cluster"]["expiresAt"]), Some(expires));
 
     limits_hold(&owner, &job);
     extension_wins_and_a_clone_inherits_nothing(&service, &owner);
@@ -63,6 +67,10 @@ fn cluster_of_a_killed_job_is_announced_deleted_in_its_authors_name_and_can_be_u
     assert_eq!(author_of_act(&owner, "automatic, for expiresAt"), format!("key:{}", key["id"].as_str().unwrap()));
     owner.run(&["cluster", "undelete", "pr-412", "--wait"]).ok();
     assert_eq!(["pr-412", "kept"].map(|name| minutes_left(&owner, name).is_some()), [false, true]);
+
+    let import = owner.api().with_bearer(key["key"].as_str().unwrap()).send(&Request::new("POST", "/v1/imports", r#"{"name": "pr-import"}"#)).json();
+    assert_eq!(import["cluster"]["expiresAt"], owner.api().get("/v1/clusters/pr-import").json()["expiresAt"]);
+    assert_eq!(minutes_left(&owner, "pr-import"), Some(8 * 60));
 }
 
 fn limits_hold(owner: &Tenant, job: &Tenant) {

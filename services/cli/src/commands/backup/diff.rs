@@ -6,7 +6,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use similar::TextDiff;
 use wheelhouse_client::yaml;
-use wheelhouse_tenant_client::types::{self, AuthoredChange as Change, DiffQuery, ObjectName};
+use wheelhouse_tenant_client::types::{self, Change, DiffQuery, ObjectName};
 
 use super::args::Diff;
 use super::object_name;

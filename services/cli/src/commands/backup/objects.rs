@@ -76,17 +76,8 @@ async fn send(api: &Api, args: &Restore) -> Result<Reply<RestoredObjects>, CliEr
     let Moment::Revision(revision) = args.at else {
         return Err(CliError::Failed("with --request, --at must be the revision that `wheelhouse cluster audit` shows".to_owned()));
     };
-    let mut request = UndoRequest::new(id, revision);
-    request.through = args.through;
-    request.replace = args.replace;
-    request.dry_run = !args.yes;
-    match api.undo(&args.name, &request).await {
-        Err(error) if error.code() == 404 => {
-            api.cluster(&args.name).await?;
-            Err(CliError::Failed("the service is too old for --request; preview a restore with --namespace or --kind instead".to_owned()))
-        }
-        report => Ok(report?),
-    }
+    let request = UndoRequest { request: id.clone(), revision, through: args.through, replace: args.replace, dry_run: !args.yes };
+    Ok(api.undo(&args.name, &request).await?)
 }
 
 /// Names the objects that the restore leaves in place although the moment did not have them.

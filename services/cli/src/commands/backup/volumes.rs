@@ -56,7 +56,7 @@ pub async fn list(api: &Api, output: Output, Backups { name: cluster, claim, .. 
 }
 
 pub async fn copy(api: &Api, output: Output, BackupVolumes { name, claim, wait }: BackupVolumes) -> Result<(), CliError> {
-    let ordered = api.copy_volumes(&name, &CopyVolumesRequest::new(claim)).await?.value;
+    let ordered = api.copy_volumes(&name, &CopyVolumesRequest { claim: claim }).await?.value;
     let Some(limit) = wait else {
         show(output, &ordered);
         output::hint(&format!("To see the result: wheelhouse cluster backups {name} --volumes"));
@@ -122,10 +122,8 @@ mod tests {
     #[test]
     fn only_a_copy_that_began_after_the_order_answers_it() {
         let outcome_if = |edit: fn(&mut ClaimBackup)| {
-            let mut order = ClaimBackup::default();
-            (order.ordered, order.ended, order.failure) = (3, 1, Some("earlier".into()));
-            let mut status = VolumeBackups::default();
-            status.items.push(order.clone());
+            let order = ClaimBackup { ordered: 3, ended: 1, failure: Some("earlier".into()), ..ClaimBackup::default() };
+            let mut status = VolumeBackups { interval_seconds: None, items: vec![order.clone()] };
             edit(&mut status.items[0]);
             outcome(&order, &status).map(|result| result.is_ok())
         };

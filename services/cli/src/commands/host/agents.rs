@@ -19,7 +19,7 @@ const COLUMNS: [output::Column<AgentBuild>; 3] =
 
 pub(super) async fn run(client: &Client, output: Output, approve: bool) -> Result<(), CliError> {
     let all: Vec<Host> = hosts(client).items(&ListOptions::default()).await.map_err(refused)?;
-    let builds = agent_offer::common(&all).ok_or_else(|| CliError::Failed(format!("{OFFER_UNKNOWN}; try again when all hosts run this build")))?;
+    let builds = agent_offer::common(&all).ok_or_else(|| CliError::Failed(format!("{OFFER_UNKNOWN}; try again")))?;
     let (maps, now) = (client.api("", "v1", "configmaps", SYSTEM_NAMESPACE), SystemClock.now());
     let stored: Option<ConfigMap> = maps.find(agent_offer::NAME).await.map_err(refused)?;
     let mut offer = Offer::read(stored.as_ref()).following(builds, now);

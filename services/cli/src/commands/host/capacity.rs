@@ -26,7 +26,7 @@ pub(super) fn add(items: &mut [Value]) -> u64 {
     room_for_clusters(&hosts)
 }
 
-/// Empty for a host whose build does not report its machine.
+/// Empty for a host that has not reported its machine since it started.
 fn cell(host: &Value, show: impl Fn(Machine) -> String) -> String {
     serde_json::from_value(host["machine"].clone()).map(show).unwrap_or_default()
 }
@@ -46,13 +46,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn older_host_has_blank_cells() {
+    fn starting_host_has_blank_cells() {
         let machine = json!({
             "incarnation": "new", "version": "0.2.0 (commit abc)", "memoryBytes": 200u64 << 20, "memoryLimitBytes": 8u64 << 30,
             "diskBytes": 100u64 << 30, "diskFreeBytes": 60u64 << 30, "cpuMillicores": 250, "cpus": 4,
         });
         let metadata = json!({"name": "a", "annotations": {MACHINE_ANNOTATION: machine.to_string()}});
-        let mut items = ["new", "older"].map(|incarnation| json!({"metadata": metadata, "status": {"incarnation": incarnation}}));
+        let mut items = ["new", "starting"].map(|incarnation| json!({"metadata": metadata, "status": {"incarnation": incarnation}}));
         assert_eq!(add(&mut items), 0);
         let rows = items.map(|item| COLUMNS.map(|(_, show)| show(&item)));
         assert_eq!(rows, [["200Mi/8.0Gi", "40.0Gi/100.0Gi", "0.25/4", "0", "0.2.0+abc"], ["", "", "", "0", ""]]);

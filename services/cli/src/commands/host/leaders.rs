@@ -15,7 +15,7 @@ use super::refused;
 use crate::error::CliError;
 use crate::output;
 
-/// A transfer takes milliseconds, but a host of an older release ignores the order.
+/// A transfer takes milliseconds, unless a host is down or overloaded.
 const TIMEOUT: Duration = Duration::from_secs(10);
 const POLL: Duration = Duration::from_millis(100);
 

@@ -99,15 +99,14 @@ pub async fn run(api: &Api, output: Output, import: Import) -> Result<(), CliErr
         name: name.clone(),
         replicas: Some(replicas.into()),
         network: Some(settings.network.clone()),
-        // An older service refuses the field.
+        // Null if empty, because the hash of an interrupted import has it so.
         additional_pod_cidrs: Some(settings.additional_pod_cidrs.clone()).filter(|ranges| !ranges.is_empty()),
         issuer: Some(settings.issuer.clone()),
         keys,
-        // An older service refuses the field, and offers only its default.
-        version: version::choose(source_minor, to.as_deref(), &offered)?.filter(|version| *version != versions.default),
+        version: version::choose(source_minor, to.as_deref(), &offered)?,
+        ipv6_cidrs: settings.ipv6_cidrs(),
     };
-    let request = types::NewImportRequest::new(request, settings.ipv6_cidrs());
-    let created = api.create_dual_stack_import(&request).await?;
+    let created = api.create_import(&request).await?;
     let upload = Upload::start(api, &name, source.revision).await.map_err(|error| unfinished(&name, error))?;
     let report = upload.send(&source).await.map_err(|error| unfinished(&name, error))?;
     check_objects(&report, skip_invalid).map_err(|error| unfinished(&name, error))?;
@@ -118,7 +117,7 @@ pub async fn run(api: &Api, output: Output, import: Import) -> Result<(), CliErr
         "imported": report.imported, "skipped": report.skipped, "invalid": report.invalid,
         "issuer": settings.issuer, "server": created.server, "tlsServerName": created.tls_server_name,
     });
-    output::result(output, &result, &summary(&created, &settings, &report, request.import.keys.is_some()));
+    output::result(output, &result, &summary(&created, &settings, &report, request.keys.is_some()));
     Ok(())
 }
 

@@ -163,7 +163,7 @@ impl Layout {
         format!("https://{}", reachable(self.up.api_listen))
     }
 
-    /// The settings for logins and the issuer. They are variables and not flags, because the programs of an older build ignore those.
+    /// The settings for logins and the issuer.
     pub fn environment(&self) -> Vec<(&'static str, String)> {
         let url = |listen| public_url(listen, self.up.advertise.as_deref());
         let urls = [("WHEELHOUSE_PUBLIC_URL", Some(url(self.up.api_listen))), ("WHEELHOUSE_ISSUER_URL", self.up.issuer_listen.map(url))];

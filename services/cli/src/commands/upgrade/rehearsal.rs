@@ -13,7 +13,7 @@ use std::time::Duration;
 use serde::Serialize;
 use wheelhouse_tenant_api::draw::Draw;
 use wheelhouse_tenant_client::ApiError;
-use wheelhouse_tenant_client::types::{CloneSource, Cluster, ClusterRequest, Finding, NewClusterRequest, Severity, UpgradeRequest, UpgradeResult};
+use wheelhouse_tenant_client::types::{CloneSource, Cluster, ClusterRequest, Finding, Severity, UpgradeRequest, UpgradeResult};
 
 use super::rewrite::{self, Effects};
 use super::{Direction, follow, print_findings, send};
@@ -59,12 +59,10 @@ struct Report {
 async fn create_clone(api: &Api, source: &str, name: &str, keep: bool) -> Result<Reply<Cluster>, ApiError> {
     let cluster =
         ClusterRequest { name: name.to_owned(), from: Some(CloneSource { cluster: source.to_owned(), at: None }), ..ClusterRequest::default() };
-    let mut expiring = NewClusterRequest::default();
-    expiring.access.cluster = cluster.clone();
-    expiring.ttl_seconds = (!keep).then_some(CLONE_LIFE.as_secs());
-    match api.create_cluster_with_settings(&expiring).await {
-        // An older service has no time to live, and the key's maximum may be shorter.
-        Err(error) if !keep && [400, 409, 422].contains(&error.code()) => api.create_cluster(&cluster).await,
+    let expiring = ClusterRequest { ttl_seconds: (!keep).then_some(CLONE_LIFE.as_secs()), ..cluster.clone() };
+    match api.create_cluster(&expiring).await {
+        // The key's maximum is shorter, and applies by itself.
+        Err(error) if !keep && error.code() == 422 => api.create_cluster(&cluster).await,
         created => created,
     }
 }

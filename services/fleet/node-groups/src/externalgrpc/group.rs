@@ -5,7 +5,7 @@ use serde_json::Value;
 use tonic::Status;
 use wheelhouse_kinds::fleet::node_group::InstanceStatus;
 use wheelhouse_tenant_client::types::NodeGroupPatch;
-use wheelhouse_tenant_types::scaling::node_provider_id;
+use wheelhouse_tenant_types::scaling::provider_id;
 
 use super::api::instance_status::InstanceState;
 use super::api::{self, ExternalGrpcNode};
@@ -88,7 +88,7 @@ impl Group {
     }
 
     fn provider_id(&self, instance: &InstanceStatus) -> String {
-        node_provider_id(&self.provider, &instance.zone, &instance.id)
+        provider_id(&self.provider, &instance.zone, &instance.id)
     }
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::fleet::node_group::LOAD_BALANCER_ADDRESSES_LABEL;
-use wheelhouse_tenant_types::scaling::node_provider_id;
+use wheelhouse_tenant_types::scaling::provider_id;
 
 use super::Round;
 use crate::action::Action;
@@ -29,7 +29,7 @@ impl Round<'_, '_> {
                 (LOAD_BALANCER_ADDRESSES_LABEL, &instance.load_balancer_addresses),
             ];
             let labels: BTreeMap<_, _> = labels.into_iter().filter(|(_, value)| !value.is_empty()).map(|(key, value)| (key, value.clone())).collect();
-            let provider_id = node_provider_id(&self.spec.provider, &instance.zone, &instance.id);
+            let provider_id = provider_id(&self.spec.provider, &instance.zone, &instance.id);
             self.actions.push(Action::Initialize { node: instance.node.clone(), provider_id, labels });
             self.plan.look_at(self.world.now.plus(Duration::from_secs(1)));
         }

@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use wheelhouse_kinds::fleet::cluster::unattended::TIME_TO_LIVE;
 use wheelhouse_tenant_client::duration;
-use wheelhouse_tenant_client::types::{self, ApiKeyRequest, LimitedKeyRequest, RoleKeyRequest};
+use wheelhouse_tenant_client::types::{self, ApiKeyRequest, Scope};
 
 use super::member;
 use crate::framework::validate::invalid;
@@ -96,14 +96,15 @@ impl Resource for ApiKeyResource {
     }
 
     async fn create(cx: &Context, wanted: ApiKey) -> Result<ApiKey, Failure<ApiKey>> {
-        let body = RoleKeyRequest {
-            key: ApiKeyRequest { description: wanted.description.clone().unwrap_or_default(), ..ApiKeyRequest::default() },
+        let body = ApiKeyRequest {
+            description: wanted.description.clone().unwrap_or_default(),
+            scope: Scope::Account,
             role: wanted.role.as_deref().map(member::parse_role).transpose()?,
             clusters: wanted.clusters.clone(),
             ttl_seconds: wanted.ttl.as_deref().and_then(duration).map(|ttl| ttl.as_secs()),
+            max_cluster_ttl_seconds: wanted.max_cluster_ttl.as_deref().and_then(duration).map(|ttl| ttl.as_secs()),
         };
-        let body = LimitedKeyRequest::new(body, wanted.max_cluster_ttl.as_deref().and_then(duration).map(|ttl| ttl.as_secs()));
-        let made = patiently(cx, LONG, || async { cx.api.once(&cx.creation)?.create_limited_key(&body).await }).await;
+        let made = patiently(cx, LONG, || async { cx.api.once(&cx.creation)?.create_api_key(&body).await }).await;
         let answer = made.map_err(|error| explain(cx, "Failed to create the API key", error))?.value;
         Ok(ApiKey { key: Some(answer.text), ..wanted }.seen(answer.key))
     }

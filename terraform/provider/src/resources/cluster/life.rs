@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use uuid::Uuid;
-use wheelhouse_tenant_client::types::{self, ClusterPatch, ClusterState, CredentialRequest, NewClusterRequest, RestorePhase};
+use wheelhouse_tenant_client::types::{self, ClusterPatch, ClusterState, CredentialRequest, RestorePhase};
 use wheelhouse_tenant_client::{ApiError, Reply};
 
 use super::schema::DEFAULT_CREDENTIAL_LIFE;
@@ -26,7 +26,6 @@ pub async fn create(cx: &Context, mut wanted: Cluster) -> Result<Cluster, Failur
     let answer = ask_for(cx, &wanted, &summary, clock).await?;
     let replicas = wanted.replicas;
     let mut cluster = wanted.clone().seen(&answer);
-    unattended::see(&mut cluster, &answer);
     // From here on there is a cluster, and whatever goes wrong must not lose it.
     if let Err(error) = unattended::finish_creation(cx, &mut cluster, &wanted).await {
         return Err(Failure::from(explain(cx, &summary, error)).leaving(cluster));
@@ -88,9 +87,9 @@ async fn ask_for(cx: &Context, wanted: &Cluster, summary: &str, clock: Clock) ->
             gone(cx, &wanted.name, None, clock).await.map_err(failed)?;
             continue;
         }
-        let mut body = NewClusterRequest::new(wanted.request(), settings::changes(None, wanted.settings.as_ref()));
+        let mut body = wanted.request();
         unattended::add_to_new(wanted, &mut body);
-        let made = patiently(cx, clock.patience(), || async { cx.api.once(&key)?.create_cluster_with_settings(&body).await }).await;
+        let made = patiently(cx, clock.patience(), || async { cx.api.once(&key)?.create_cluster(&body).await }).await;
         return match (made, there) {
             (Ok(answer), None) => Ok(answer),
             (Ok(answer), Some(_)) if is_fresh(answer.created_at.as_deref(), Timestamp::now()) => {
@@ -135,7 +134,6 @@ pub async fn read(cx: &Context, state: Cluster) -> Result<Option<Cluster>, Failu
         return Ok(None);
     }
     let mut cluster = state.seen(&answer);
-    unattended::see(&mut cluster, &answer);
     settings::refresh(cx, &mut cluster).await.map_err(|error| explain(cx, &summary, error))?;
     cluster.credential = current_credential(cx, &cluster).await;
     Ok(Some(cluster))
@@ -229,8 +227,17 @@ pub async fn update(cx: &Context, mut prior: Cluster, mut wanted: Cluster) -> Re
     if restarts && runs {
         let answer = ready(cx, &cluster.name, clock).await.map_err(|error| failed(error, Cluster { replicas: cluster.replicas, ..prior.clone() }))?;
         // These stay as they were planned, which is null for an older state that was not refreshed.
-        let Cluster { additional_pod_cidrs, version, public_issuer, allowed_addresses, issuer, .. } = cluster.clone();
-        cluster = Cluster { additional_pod_cidrs, version, public_issuer, allowed_addresses, issuer, ..cluster.seen(&answer) };
+        let Cluster { additional_pod_cidrs, version, public_issuer, allowed_addresses, issuer, expires_at, auto_upgraded_from, .. } = cluster.clone();
+        cluster = Cluster {
+            additional_pod_cidrs,
+            version,
+            public_issuer,
+            allowed_addresses,
+            issuer,
+            expires_at,
+            auto_upgraded_from,
+            ..cluster.seen(&answer)
+        };
     }
     if let Some(step) = Step::between(prior.version.as_deref(), wanted.version.as_deref()) {
         step.take(cx, &cluster.name, clock).await.map_err(|error| failed(error, Cluster { replicas: cluster.replicas, ..prior.clone() }))?;

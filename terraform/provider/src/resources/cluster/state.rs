@@ -5,7 +5,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use wheelhouse_tenant_client::duration;
-use wheelhouse_tenant_client::types::{self, CloneSource, ClusterAccessRequest, ClusterRequest, NetworkRequest, NewKubeconfig, parse};
+use wheelhouse_tenant_client::types::{self, CloneSource, ClusterRequest, NetworkRequest, NewKubeconfig, parse};
 
 use crate::resources::timeouts::Timeouts;
 
@@ -91,22 +91,26 @@ impl Cluster {
             endpoint: text(&answer.endpoint),
             tls_server_name: text(&answer.server_name),
             created_at: answer.created_at.clone(),
+            expires_at: answer.expires_at.clone(),
+            auto_upgraded_from: answer.auto_upgraded_from.clone(),
             ..self
         }
     }
 
     /// The body of the request that makes it.
-    pub fn request(&self) -> ClusterAccessRequest {
-        let cluster = ClusterRequest {
+    pub fn request(&self) -> ClusterRequest {
+        ClusterRequest {
             name: self.name.clone(),
             replicas: self.replicas,
             version: self.version.as_deref().map(parse::version),
             network: self.network.clone().map(|Network { pod_cidr, service_cidr, dns }| NetworkRequest { pod_cidr, service_cidr, dns }),
             additional_pod_cidrs: self.additional_pod_cidrs.clone(),
             from: self.from.clone().map(|from| CloneSource { cluster: from.cluster, at: from.at.or_else(|| Some("latest".into())) }),
-            deletion_protection: None,
-        };
-        ClusterAccessRequest { cluster, public_issuer: self.public_issuer, allowed_addresses: self.allowed_addresses.clone() }
+            public_issuer: self.public_issuer,
+            allowed_addresses: self.allowed_addresses.clone(),
+            settings: Some(super::settings::changes(None, self.settings.as_ref())).filter(|settings| !settings.values.is_empty()),
+            ..ClusterRequest::default()
+        }
     }
 
     /// Whether the answer is about this very cluster, and not another one that took its name.
@@ -165,12 +169,14 @@ mod tests {
         let answer = json!({
             "name": "demo", "id": "c-1", "replicas": 5, "version": "v1.36", "endpoint": "https://e:6443", "serverName": "c-1.example",
             "network": {"podCIDR": "10.244.0.0/16", "serviceCIDR": "10.96.0.0/16", "dns": "10.96.0.10"}, "createdAt": "2026-12-01T00:00:00Z",
+            "expiresAt": "2026-12-02T00:00:00Z", "autoUpgradedFrom": "v1.35",
         });
         let answer: types::Cluster = serde_json::from_value(answer).unwrap();
         let before = Cluster { name: "demo".into(), replicas: Some(3), kubeconfig_ttl: Some("8h".into()), ..Cluster::default() };
         let seen = before.seen(&answer);
         assert_eq!((seen.replicas, seen.id.as_deref(), seen.kubeconfig_ttl.as_deref()), (Some(5), Some("c-1"), Some("8h")));
         assert_eq!(seen.network.clone().unwrap().pod_cidr.as_deref(), Some("10.244.0.0/16"));
+        assert_eq!([seen.expires_at.as_deref(), seen.auto_upgraded_from.as_deref()], [Some("2026-12-02T00:00:00Z"), Some("v1.35")]);
         assert!(seen.is(&answer) && !seen.is(&types::Cluster { id: "c-2".into(), ..answer.clone() }));
         let version = |configured: &str| Cluster { version: Some(configured.into()), ..Cluster::default() }.seen(&answer).version.unwrap();
         assert_eq!(["1.36", "1.35"].map(version), ["1.36", "v1.36"], "Terraform rejects a result that is spelt differently");

@@ -1,7 +1,7 @@
 //! What the service does to a cluster by itself: `ttl` with `expires_at`, and a version that a maintenance window has raised.
 
-use wheelhouse_tenant_client::types::{self, ExtendRequest, NewClusterRequest, SettingValues, parse};
-use wheelhouse_tenant_client::{Reply, duration};
+use wheelhouse_tenant_client::duration;
+use wheelhouse_tenant_client::types::{ClusterRequest, ExtendRequest, SettingValues, parse};
 
 use super::Cluster;
 use crate::framework::validate::invalid;
@@ -63,17 +63,11 @@ async fn keep(cx: &Context, name: &str) -> Result<(), CallError> {
     patiently(cx, LONG, || cx.api.patch_cluster_settings(name, &changes)).await.map(drop)
 }
 
-pub fn add_to_new(wanted: &Cluster, request: &mut NewClusterRequest) {
+pub fn add_to_new(wanted: &Cluster, request: &mut ClusterRequest) {
     request.ttl_seconds = seconds(wanted);
     if wanted.ttl.as_deref() == Some(NONE) {
         request.settings.get_or_insert_default().values.extend(no_expiry().values);
     }
-}
-
-/// Takes the computed attributes from an answer.
-pub fn see(cluster: &mut Cluster, answer: &Reply<types::Cluster>) {
-    cluster.expires_at = answer.expires_at().map(str::to_owned);
-    cluster.auto_upgraded_from = answer.auto_upgraded_from().map(str::to_owned);
 }
 
 /// Warns of an expiry that the configuration does not show. Protection comes after the creation, and takes the account's default back.
@@ -96,13 +90,13 @@ pub async fn update(cx: &Context, prior: &Cluster, wanted: &mut Cluster, changes
     let protects = wanted.deletion_protection == Some(true) && prior.deletion_protection != Some(true);
     let has_setting = wanted.settings.as_ref().is_some_and(|settings| settings.contains_key(EXPIRES_AT));
     let is_changed = wanted.ttl != prior.ttl;
-    if let Some(request) = seconds(wanted).filter(|_| is_changed).map(ExtendRequest::new) {
+    if let Some(request) = seconds(wanted).filter(|_| is_changed).map(|ttl_seconds| ExtendRequest { ttl_seconds }) {
         patiently(cx, LONG, || cx.api.extend_cluster(name, &request)).await?;
     } else if (is_changed || protects) && prior.expires_at.is_some() && !has_setting {
         keep(cx, name).await?;
     }
     if is_changed || protects || changes_settings {
-        wanted.expires_at = patiently(cx, SHORT, || cx.api.cluster(name)).await?.expires_at().map(str::to_owned);
+        wanted.expires_at = patiently(cx, SHORT, || cx.api.cluster(name)).await?.value.expires_at;
     }
     Ok(())
 }

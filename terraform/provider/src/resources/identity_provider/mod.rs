@@ -20,7 +20,7 @@ async fn find(cx: &Context, name: &str) -> Result<Option<IdentityProvider>, Vec<
     found.map_err(|error| explain(cx, &format!("Failed to read identity provider {name}"), error))
 }
 
-/// An older service does not compare the settings with the issuer's.
+/// The provider is saved, so a failed comparison with its issuer does not fail the apply.
 async fn warn(cx: &Context, saved: &IdentityProvider) {
     let checked = cx.api.identity_provider_warnings(&saved.name).await;
     for warning in checked.map_or_else(|_| saved.warnings(), |found| found.value.warnings) {

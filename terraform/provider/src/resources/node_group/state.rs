@@ -114,8 +114,7 @@ impl NodeGroup {
             desired: Some(answer.desired),
             max: Some(answer.max),
             autoscaling: Some(answer.autoscaling),
-            // An older service does not report it.
-            scale_down_delay_seconds: Some(answer.scale_down_delay_seconds).filter(|delay| *delay > 0),
+            scale_down_delay_seconds: Some(answer.scale_down_delay_seconds),
             labels: current(answer.labels, self.labels),
             taints: current(taints, self.taints),
             max_unavailable: Some(answer.max_unavailable),

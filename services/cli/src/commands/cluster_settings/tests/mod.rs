@@ -107,9 +107,9 @@ async fn retried_creation_records_its_settings_once_and_other_settings_are_refus
     let service = Service::start().await;
     let api = service.sign_up().await;
     let body = |is_on: bool| json!({"name": "shop", "settings": {"deletionProtection": is_on}});
-    let first = api.post_once("/v1/clusters", &body(true), "once").await.unwrap();
-    assert_eq!(api.post_once("/v1/clusters", &body(true), "once").await.unwrap()["id"], first["id"]);
-    assert_eq!(api.post_once("/v1/clusters", &body(false), "once").await.unwrap_err().code(), 422);
+    let first = api.once("once").unwrap().post("/v1/clusters", &body(true)).await.unwrap();
+    assert_eq!(api.once("once").unwrap().post("/v1/clusters", &body(true)).await.unwrap()["id"], first["id"]);
+    assert_eq!(api.once("once").unwrap().post("/v1/clusters", &body(false)).await.unwrap_err().code(), 422);
     assert_eq!(service.audited("shop", "deletionProtection").await, [json!({"from": null, "to": true})]);
 
     for settings in [json!({"deletionProtection": false}), json!({"held": true}), json!({"allowedAddresses": ["10.0.0.1"]}), json!([])] {
