@@ -36,6 +36,7 @@ mod maintenance;
 pub mod node_groups;
 pub mod node_tokens;
 mod nodes;
+mod old_clients;
 pub mod openapi;
 pub mod pages;
 pub mod problem;
@@ -73,6 +74,7 @@ pub fn router(app: App) -> Router {
         .fallback(problem::no_route)
         .method_not_allowed_fallback(problem::no_method)
         .layer(axum::middleware::map_response(problem::rejections::as_problem))
+        .layer(axum::middleware::from_fn(old_clients::refuse))
         .layer(axum::middleware::from_fn(limits::whole_body))
         .layer(axum::middleware::from_fn_with_state(app.clone(), limits::per_address))
         .layer(axum::middleware::from_fn_with_state(Arc::clone(&app.account_log), record::observe))

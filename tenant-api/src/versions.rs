@@ -1,10 +1,7 @@
 //! Which Kubernetes versions a cluster may have, and where each is in its life.
 
-pub(crate) mod old_provider;
-
 use axum::Json;
 use axum::extract::State;
-use axum::http::HeaderMap;
 use wheelhouse_schema::Minor;
 pub(crate) use wheelhouse_tenant_types::releases::describe;
 use wheelhouse_tenant_types::{Version, VersionState, Versions, parse};
@@ -14,11 +11,8 @@ use crate::problem::Problem;
 use crate::state::App;
 
 /// `GET /v1/versions`
-pub async fn list(State(app): State<App>, _: Caller, headers: HeaderMap) -> Result<Json<Versions>, Problem> {
-    let mut items = described(&app);
-    // A configuration that takes the first or the last of the list must not get another one.
-    items.retain(|item| !old_provider::is_caller(&headers) || item.version == Minor::UNRECORDED.name());
-    Ok(Json(Versions { items, default: Minor::FOR_NEW_CLUSTERS.to_string() }))
+pub async fn list(State(app): State<App>, _: Caller) -> Json<Versions> {
+    Json(Versions { items: described(&app), default: Minor::FOR_NEW_CLUSTERS.to_string() })
 }
 
 /// The offered versions, oldest first.

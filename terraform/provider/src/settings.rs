@@ -63,7 +63,6 @@ pub fn connect(config: &Value, variable: impl Fn(&str) -> Option<String>) -> Res
         return refused("Missing API key", how_to_set(API_KEY, "WHEELHOUSE_API_KEY"), API_KEY);
     }
     let api = Api::with_profile(&profile).map_err(|error| Diagnostic::error("Invalid provider configuration", format!("{error}.")))?;
-    // The version tells the tenant API that this provider upgrades clusters in place.
     Ok(api.user_agent(concat!("terraform-provider-wheelhouse/", env!("CARGO_PKG_VERSION"))))
 }
 

@@ -133,11 +133,12 @@ fn a_retry_does_not_take_the_next_step(tenant: &Tenant) {
     assert_eq!(post(&keyed, "rollback", "").status, 422, "the key belongs to the upgrade");
     assert_eq!(post(&api, "upgrade", r#"{"to":"1.36"}"#).status, 200);
 
-    let old_provider = Https { headers: [api.headers.clone(), vec!["User-Agent: terraform-provider-wheelhouse".into()]].concat(), ..api.clone() };
-    let refused = old_provider.send(&Request::new("DELETE", "/v1/clusters/shop", ""));
-    assert!(refused.status == 409 && refused.body.contains("update the provider"), "{refused:?}");
-    let listed = old_provider.get("/v1/versions").json();
-    assert_eq!(json!([listed["items"][0]["version"], listed["items"][1]]), json!(["v1.36", null]));
+    let from = |agent: &str| Https { headers: [api.headers.clone(), vec![format!("User-Agent: {agent}")]].concat(), ..api.clone() };
+    for (version, named) in [("", "0.2.0 or older is too old"), ("/0.4.0", "0.4.0 is too old")] {
+        let refused = from(&format!("terraform-provider-wheelhouse{version}")).send(&Request::new("DELETE", "/v1/clusters/shop", ""));
+        assert!(refused.status == 400 && refused.body.contains(named), "{refused:?}");
+    }
+    assert_eq!(from("wheelhouse-cli").get("/v1/clusters/shop").status, 200);
     assert_eq!(state(tenant), json!(["v1.36", "Succeeded"]));
     assert!(cli(tenant, "cluster get shop").ok().contains("Rollback: possible until"));
 }
