@@ -21,16 +21,15 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
 use wheelhouse_base::phrases::REMOVED_MEMBER;
+use wheelhouse_base::text::trim;
 use wheelhouse_client::{Api, Client, PatchKind};
 use wheelhouse_kinds::fleet::account_settings::{NAME, PLURAL};
 use wheelhouse_kinds::fleet::{self, AccountSettings, ApiKey, Cluster, Grants, Role, Tenant};
 use wheelhouse_kinds::time::{api_time, timestamp};
-pub use wheelhouse_tenant_types::Scope;
-pub use wheelhouse_tenant_types::parse::TENANT_ID_LENGTH;
-use wheelhouse_tenant_types::parse::{KEY_SUFFIX_LENGTH, Key, ROLE_KEY_PREFIX, api_key, bearer, trim};
+use wheelhouse_tenant_types::Scope;
+use wheelhouse_tenant_types::parse::{KEY_SUFFIX_LENGTH, Key, ROLE_KEY_PREFIX, TENANT_ID_LENGTH, api_key, bearer};
 
-use crate::draw::Draw;
-pub use crate::draw::sha256;
+use crate::draw::{Draw, sha256};
 use crate::problem::Problem;
 use crate::record;
 use crate::state::App;
@@ -54,9 +53,6 @@ pub(crate) fn impersonate(client: Client, tenant: &str) -> Result<Client, Proble
     let client = client.impersonating(&tenant_user(tenant), &[TENANTS_GROUP, "system:authenticated"]);
     client.ok_or_else(|| Problem::internal("the account ID is not a valid header value"))
 }
-
-/// Marks the `ApiKey` of every key but a `whk_` key.
-pub const SCOPE_LABEL: &str = fleet::api_key::SCOPE_LABEL;
 
 /// A freshly made key. Its text leaves this process once, in the answer that made it.
 pub struct NewKey {

@@ -25,14 +25,13 @@ use wheelhouse_kinds::fleet::cluster::settings::{self, table::DELETION_PROTECTIO
 use wheelhouse_kinds::fleet::cluster::unattended::Author;
 use wheelhouse_kinds::fleet::{self, Annotation, Cluster, Role};
 use wheelhouse_kinds::plan::DeleteOptions;
-pub use wheelhouse_tenant_types::{Cluster as PublicCluster, ClusterState, Restore as PublicRestore};
-use wheelhouse_tenant_types::{ClusterPatch, ClusterRequest, Network, parse};
+use wheelhouse_tenant_types::{Cluster as PublicCluster, ClusterPatch, ClusterRequest, ClusterState, Items, Network, parse};
 
 use self::backups::{clone, restore};
 use crate::auth::Caller;
 use crate::changes::Wait;
 use crate::idempotency::Idempotency;
-use crate::pages::{Items, Page, Sent, body, page};
+use crate::pages::{Page, Sent, body, page};
 use crate::problem::Problem;
 use crate::schemas::objects::field;
 use crate::schemas::types::check_types;

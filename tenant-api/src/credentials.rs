@@ -20,13 +20,13 @@ use wheelhouse_kinds::core::secret::bootstrap_token;
 use wheelhouse_kinds::core::secret::reconcile::EXPIRED_KUBECONFIG_RETENTION;
 use wheelhouse_kinds::plan::DeleteOptions;
 use wheelhouse_kinds::time::{api_time, timestamp};
-pub use wheelhouse_tenant_types::{Credential as PublicCredential, CredentialRequest as Create};
+use wheelhouse_tenant_types::{Credential as PublicCredential, CredentialRequest, Items};
 
 use crate::auth::Caller;
 use crate::cluster_access::open;
 use crate::draw::Draw;
 use crate::idempotency;
-use crate::pages::{Items, Page, page};
+use crate::pages::{Page, page};
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -41,7 +41,7 @@ pub struct Ttl {
 }
 
 impl Ttl {
-    pub fn of(&self, request: &Create) -> Result<Duration, Problem> {
+    pub fn of(&self, request: &CredentialRequest) -> Result<Duration, Problem> {
         let ttl = request.ttl_seconds.unwrap_or(self.default);
         if !(self.min..=self.max).contains(&ttl) {
             return Err(Problem::invalid("ttlSeconds", format!("must be between {} and {}", self.min, self.max)));
@@ -111,7 +111,7 @@ impl Credentials {
     }
 
     /// What the tenant is shown of one that was just made; of one that a repeated request finds again, what is stored.
-    pub fn made(&self, stored: &Value, expires: String, request: &Create, draw: &Draw) -> PublicCredential {
+    pub fn made(&self, stored: &Value, expires: String, request: &CredentialRequest, draw: &Draw) -> PublicCredential {
         let public = self.public(stored);
         if draw.repeats() && !public.expires_at.is_empty() {
             return public;

@@ -9,18 +9,16 @@ use axum::http::{HeaderMap, StatusCode};
 use serde_json::json;
 use wheelhouse_pki::Subject;
 use wheelhouse_pki::{Credential, Kubeconfig};
-use wheelhouse_tenant_types::ISSUED_BY_GROUP;
-pub use wheelhouse_tenant_types::NewKubeconfig as MadeKubeconfig;
+use wheelhouse_tenant_types::{Credential as PublicCredential, CredentialRequest, ISSUED_BY_GROUP, Items, NewKubeconfig};
 
 use crate::accounts::account_settings;
 use crate::auth::{Caller, lineage, settings_of};
 use crate::cluster_access::{ADMINS_GROUP, bundle, client_as};
 use crate::clusters;
-pub use crate::credentials::KUBECONFIGS;
-use crate::credentials::{Create, KUBE_SYSTEM, PublicCredential, Ttl, time_text};
+use crate::credentials::{KUBE_SYSTEM, KUBECONFIGS, Ttl, time_text};
 use crate::draw::Draw;
 use crate::idempotency::Idempotency;
-use crate::pages::{Items, Page, Sent};
+use crate::pages::{Page, Sent};
 use crate::problem::Problem;
 use crate::record;
 use crate::state::App;
@@ -28,7 +26,7 @@ use crate::state::App;
 /// A month: as long as a person may forget that it exists.
 pub const TTL: Ttl = Ttl { default: 30 * 24 * 3600, min: 60, max: 365 * 24 * 3600 };
 
-pub async fn make(app: &App, caller: &Caller, name: &str, request: &Create, draw: &mut Draw) -> Result<MadeKubeconfig, Problem> {
+pub async fn make(app: &App, caller: &Caller, name: &str, request: &CredentialRequest, draw: &mut Draw) -> Result<NewKubeconfig, Problem> {
     let ttl = TTL.of(request)?;
     let cluster = clusters::find(caller, name).await?;
     let settings = settings_of(app, caller.id()).await?.spec;
@@ -67,7 +65,7 @@ pub async fn make(app: &App, caller: &Caller, name: &str, request: &Create, draw
     };
     let credential = KUBECONFIGS.made(&stored, expires, request, draw);
     let ca_certificate = bundle.trusted_cas();
-    Ok(MadeKubeconfig { credential, kubeconfig: kubeconfig.render(), ca_certificate, client_certificate: certificate, client_key: key })
+    Ok(NewKubeconfig { credential, kubeconfig: kubeconfig.render(), ca_certificate, client_certificate: certificate, client_key: key })
 }
 
 pub async fn create(
@@ -75,8 +73,8 @@ pub async fn create(
     caller: Caller,
     Path(name): Path<String>,
     headers: HeaderMap,
-    sent: Sent<Create>,
-) -> Result<(StatusCode, Json<MadeKubeconfig>), Problem> {
+    sent: Sent<CredentialRequest>,
+) -> Result<(StatusCode, Json<NewKubeconfig>), Problem> {
     let mut draw = Idempotency::of_request(&headers, &sent.bytes)?.draw(&app, &caller, &format!("kubeconfig of {name}"));
     let made = make(&app, &caller, &name, &sent.read()?, &mut draw).await?;
     Ok((StatusCode::CREATED, Json(made)))

@@ -19,46 +19,42 @@
 mod accounts;
 pub mod api_keys;
 pub mod auth;
-pub mod changes;
-pub mod cluster_access;
-pub mod clusters;
+mod changes;
+mod cluster_access;
+mod clusters;
 pub mod config;
-pub mod console;
+mod console;
 pub mod credentials;
 pub mod draw;
 mod host_routes;
-pub mod idempotency;
-pub mod kubeconfigs;
+mod idempotency;
+mod kubeconfigs;
 mod kubernetes;
-pub mod limits;
+mod limits;
 mod logs;
 mod maintenance;
-pub mod node_groups;
+mod node_groups;
 pub mod node_tokens;
 mod nodes;
 mod old_clients;
-pub mod openapi;
-pub mod pages;
-pub mod problem;
+mod openapi;
+mod pages;
+mod problem;
 pub mod program;
 mod record;
 mod rest;
 mod schemas;
 pub mod serve;
 pub mod state;
-pub mod tenants;
+mod tenants;
 mod time_to_live;
-pub mod versions;
+mod versions;
 
 use std::sync::Arc;
 
 use axum::Router;
 use axum::routing::get;
 
-// Paths of earlier releases.
-pub use crate::clusters::issuer;
-pub use crate::config::kubeconfig_server;
-pub use crate::credentials::{logins, oauth};
 use crate::state::App;
 
 /// Every route: the REST API, the console and the Kubernetes API of accounts.

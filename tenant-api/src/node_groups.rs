@@ -12,20 +12,20 @@ use axum::http::{HeaderMap, StatusCode};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde_json::{Map, Value, json};
 use wheelhouse_client::{ClientError, ListOptions, PatchKind};
+use wheelhouse_kinds::fleet::annotations::REFRESH_VOLUMES;
 use wheelhouse_kinds::fleet::node_group::{self, Blocker, Failure, InstanceStatus, Provider, roll};
 use wheelhouse_kinds::fleet::{self, NodeGroup, annotations};
 use wheelhouse_kinds::plan::DeleteOptions;
-pub use wheelhouse_tenant_types::NodeGroupPatch as Settings;
-use wheelhouse_tenant_types::consent::{self, Consent, INVENTORY_ANNOTATION, REFRESH_ANNOTATION, Request};
-use wheelhouse_tenant_types::scaling;
+use wheelhouse_tenant_types::consent::{self, Consent, INVENTORY, Request};
 use wheelhouse_tenant_types::{self as types, NodeGroupRequest, parse};
+use wheelhouse_tenant_types::{Items, NodeGroupPatch as Settings, scaling};
 
 use crate::auth::Caller;
 use crate::changes::{Wait, next_change};
 use crate::clusters;
 use crate::idempotency::Idempotency;
 use crate::nodes::{node_group_scaling, providers};
-use crate::pages::{Items, Page, Sent, body, page};
+use crate::pages::{Page, Sent, body, page};
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -211,7 +211,7 @@ pub(crate) async fn refresh_volumes(caller: &Caller, groups: &mut [NodeGroup]) -
     let api = caller.node_groups();
     let has_machines = |group: &NodeGroup| group.status.as_ref().is_some_and(|status| !status.instances.is_empty());
     let ask = annotations::REFRESH_VOLUMES.patch(&true);
-    for group in groups.iter_mut().filter(|group| has_machines(group) && group.annotation(INVENTORY_ANNOTATION).is_some()) {
+    for group in groups.iter_mut().filter(|group| has_machines(group) && group.annotation(INVENTORY.key).is_some()) {
         match api.patch::<NodeGroup>(group.name(), "", PatchKind::Merge, "", &ask).await {
             Err(error) if error.is_not_found() => {}
             asked => *group = asked.map_err(|error| problem(caller, group.group_name(), &error))?,
@@ -219,7 +219,7 @@ pub(crate) async fn refresh_volumes(caller: &Caller, groups: &mut [NodeGroup]) -
     }
     let answers = async {
         for group in groups {
-            while group.annotation(REFRESH_ANNOTATION).is_some() {
+            while group.annotation(REFRESH_VOLUMES.key).is_some() {
                 let version = group.metadata.resource_version.as_deref().unwrap_or_default();
                 let Ok(changed) = next_change::<NodeGroup>(&api, WHAT, group.name(), version).await else { break };
                 *group = changed;
@@ -247,7 +247,7 @@ fn give_up(group: &mut NodeGroup, request: Request<'_>, shown: Option<&str>) -> 
 
 /// A merge patch that stores the record of `group`, unless the group has been written since.
 pub(crate) fn record_patch(group: &NodeGroup) -> Value {
-    let annotations = [consent::ANNOTATION, INVENTORY_ANNOTATION, REFRESH_ANNOTATION].map(|key| (key, group.annotation(key)));
+    let annotations = [consent::RECORD.key, INVENTORY.key, REFRESH_VOLUMES.key].map(|key| (key, group.annotation(key)));
     json!({"metadata": {"resourceVersion": group.metadata.resource_version, "annotations": Value::from_iter(annotations)}})
 }
 
@@ -265,7 +265,7 @@ pub(crate) async fn record_deletion(caller: &Caller, concerns: impl Fn(&NodeGrou
         let earlier = Consent::of(group);
         consent::record(group, Request::Deletion);
         if Consent::of(group) != earlier {
-            let patch = json!({"metadata": {"uid": group.uid(), "annotations": {consent::ANNOTATION: group.annotation(consent::ANNOTATION)}}});
+            let patch = json!({"metadata": {"uid": group.uid(), "annotations": {consent::RECORD.key: group.annotation(consent::RECORD.key)}}});
             match api.patch::<NodeGroup>(group.name(), "", PatchKind::Merge, "", &patch).await {
                 Err(error) if error.is_not_found() => {}
                 written => *group = written.map_err(|error| problem(caller, group.group_name(), &error))?,
@@ -440,11 +440,11 @@ mod tests {
         let inventory = json!({"holders": [{"node": "n", "volumes": ["pvc-1"]}]}).to_string();
         let condition = json!({"type": "HoldsVolumes", "status": "True", "reason": "R", "message": "", "lastTransitionTime": "2026-01-01T00:00:09Z"});
         let status = json!({"instances": [{"id": "i-1", "node": "n"}], "conditions": [condition]});
-        let metadata = json!({"name": "demo.pool", "annotations": {INVENTORY_ANNOTATION: inventory}});
+        let metadata = json!({"name": "demo.pool", "annotations": {INVENTORY.key: inventory}});
         let group: NodeGroup = serde_json::from_value(json!({"metadata": metadata, "spec": {"desired": 2}, "status": status})).unwrap();
         let outcome = |request, shown| {
             let mut group = group.clone();
-            give_up(&mut group, request, shown).map(|()| group.annotation(consent::ANNOTATION).is_some()).map_err(|problem| problem.status.as_u16())
+            give_up(&mut group, request, shown).map(|()| group.annotation(consent::RECORD.key).is_some()).map_err(|problem| problem.status.as_u16())
         };
         for request in [Request::Size(0), Request::Deletion, Request::Discard("i-1")] {
             let shown = [None, Some("a=b,pool=2026-01-01T00:00:09Z"), Some("pool=2026-01-01T00:00:08Z"), Some("none")];

@@ -4,17 +4,15 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use wheelhouse_kinds::core::secret::bootstrap_token::BootstrapToken;
-pub use wheelhouse_tenant_types::NewNodeToken as MadeToken;
-use wheelhouse_tenant_types::NodeTokenRequest;
+use wheelhouse_tenant_types::{Credential as PublicCredential, CredentialRequest, Items, NewNodeToken, NodeTokenRequest};
 
 use crate::auth::{Caller, lineage, settings_of};
 use crate::cluster_access::{bundle, client_as};
 use crate::clusters;
-pub use crate::credentials::NODE_TOKENS;
-use crate::credentials::{Create, PublicCredential, Ttl, time_text};
+use crate::credentials::{NODE_TOKENS, Ttl, time_text};
 use crate::draw::Draw;
 use crate::idempotency::Idempotency;
-use crate::pages::{Items, Page, Sent};
+use crate::pages::{Page, Sent};
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -30,7 +28,7 @@ pub fn loopback_warning(join_command: &str) -> Option<&'static str> {
     )
 }
 
-pub async fn make(app: &App, caller: &Caller, name: &str, request: &Create, draw: &mut Draw) -> Result<MadeToken, Problem> {
+pub async fn make(app: &App, caller: &Caller, name: &str, request: &CredentialRequest, draw: &mut Draw) -> Result<NewNodeToken, Problem> {
     let ttl = TTL.of(request)?;
     let cluster = clusters::find(caller, name).await?;
     // Shortened and not refused, because scripts ask for 30 days under any limit.
@@ -53,7 +51,7 @@ pub async fn make(app: &App, caller: &Caller, name: &str, request: &Create, draw
         app.base_domain
     );
     let credential = NODE_TOKENS.made(&stored, expires, request, draw);
-    Ok(MadeToken { credential, token, ca_cert_hash: hash, join_command })
+    Ok(NewNodeToken { credential, token, ca_cert_hash: hash, join_command })
 }
 
 pub async fn create(
@@ -62,10 +60,10 @@ pub async fn create(
     Path(name): Path<String>,
     headers: HeaderMap,
     sent: Sent<NodeTokenRequest>,
-) -> Result<(StatusCode, Json<MadeToken>), Problem> {
+) -> Result<(StatusCode, Json<NewNodeToken>), Problem> {
     let mut draw = Idempotency::of_request(&headers, &sent.bytes)?.draw(&app, &caller, &format!("node token of {name}"));
     let NodeTokenRequest { ttl_seconds, description } = sent.read()?;
-    let made = make(&app, &caller, &name, &Create { ttl_seconds, description }, &mut draw).await?;
+    let made = make(&app, &caller, &name, &CredentialRequest { ttl_seconds, description }, &mut draw).await?;
     Ok((StatusCode::CREATED, Json(made)))
 }
 

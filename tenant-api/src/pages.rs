@@ -11,8 +11,7 @@ use serde_json::Value;
 use utoipa::IntoParams;
 use wheelhouse_base::text;
 use wheelhouse_client::ListOptions;
-pub use wheelhouse_tenant_types::Items;
-use wheelhouse_tenant_types::PageQuery;
+use wheelhouse_tenant_types::{Items, PageQuery};
 
 use crate::problem::Problem;
 

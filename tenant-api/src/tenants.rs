@@ -15,10 +15,10 @@ use wheelhouse_kinds::fleet::tenant::TenantSpec;
 use wheelhouse_kinds::fleet::{self, Object, Tenant, tenant_namespace};
 use wheelhouse_kinds::plan::DeleteOptions;
 use wheelhouse_kinds::time::timestamp;
-use wheelhouse_tenant_types::{FirstApiKey, NewTenant, Quota, parse};
-pub use wheelhouse_tenant_types::{SignUp, Tenant as PublicTenant};
+use wheelhouse_tenant_types::parse::TENANT_ID_LENGTH;
+use wheelhouse_tenant_types::{FirstApiKey, NewTenant, Quota, SignUp, Tenant as PublicTenant, parse};
 
-use crate::auth::{Caller, NewKey, TENANT_ID_LENGTH, tenant_user};
+use crate::auth::{Caller, NewKey, tenant_user};
 use crate::draw::Draw;
 use crate::idempotency::Idempotency;
 use crate::limits::client_of;

@@ -2,6 +2,7 @@
 
 use axum::Json;
 use axum::extract::State;
+use wheelhouse_base::text::trim;
 use wheelhouse_schema::Minor;
 pub(crate) use wheelhouse_tenant_types::releases::describe;
 use wheelhouse_tenant_types::{Version, VersionState, Versions, parse};
@@ -32,7 +33,7 @@ pub(crate) fn minor(field: &str, text: &str) -> Result<Minor, Problem> {
 
 /// Fails with 422 unless a new cluster may have the version. An empty one stands for the default.
 pub(crate) fn require_for_new_cluster(app: &App, version: Option<&str>) -> Result<(), Problem> {
-    let Some(version) = version.filter(|version| !parse::trim(version).is_empty()) else { return Ok(()) };
+    let Some(version) = version.filter(|version| !trim(version).is_empty()) else { return Ok(()) };
     let described = describe(minor("version", version)?, app.today());
     if described.state == VersionState::Expired {
         let message =

@@ -10,15 +10,15 @@ use http_body_util::BodyExt;
 use rustls::pki_types::CertificateDer;
 use serde_json::Value;
 use wheelhouse_base::release::Release;
+use wheelhouse_base::text::trim;
 use wheelhouse_client::{Client, ClientError, HttpsTransport, ResponseBody, Target, TlsOptions, TransportError};
 use wheelhouse_pki::{certificates_from_pem, saved_certificates};
-use wheelhouse_tenant_types::parse::trim;
+use wheelhouse_tenant_types::url::with_query;
 use wheelhouse_tenant_types::{PageQuery, Problem, WaitQuery, consent, oauth};
 
 use crate::download::{Download, IDLE_TIMEOUT, idle};
 use crate::error::ApiError;
 use crate::profile::Profile;
-use crate::url::with_query;
 
 /// A single wait on the server's side, below its own limit.
 const WAIT_SLICE: Duration = Duration::from_secs(30);

@@ -1,10 +1,10 @@
 //! The typed calls for audit logs and a cluster's audit policy.
 
 use serde_json::json;
+use wheelhouse_tenant_types::url::with_query;
 use wheelhouse_tenant_types::{AuditPage, AuditPolicy, AuditPolicyRequest, AuditQuery};
 
 use crate::routes::{One, of_cluster};
-use crate::url::with_query;
 use crate::{Api, ApiError, Reply};
 
 const POLICY: &str = "/audit-policy";

@@ -1,13 +1,14 @@
 //! The typed calls about who may do what: logins, providers, members, keys with a role, cluster tokens and the public issuer.
 
 use serde_json::json;
+use wheelhouse_tenant_types::url::{form, with_query};
 use wheelhouse_tenant_types::{
     Cluster, ClusterToken, Connection, Identity, IdentityProvider, IdentityProviderRequest, IssuedCredentials, Member, MemberRequest, ProviderTest,
     ProviderTestRequest, ProviderWarnings, Settings, SettingsPatch, UserQuery, oauth,
 };
 
 use crate::routes::{API_KEYS, All, One, of_cluster};
-use crate::url::{form, item, with_query};
+use crate::url::item;
 use crate::{Api, ApiError, Reply};
 
 const WHOAMI: &str = "/v1/whoami";

@@ -27,7 +27,3 @@ pub use download::Download;
 pub use error::ApiError;
 pub use profile::{Config, Overrides, Profile, ProfileError, resolve};
 pub use reply::Reply;
-pub use types::parse::duration;
-pub use url::with_query;
-pub use wheelhouse_client::use_proxy_from_environment;
-pub use wheelhouse_tenant_types as types;

@@ -5,8 +5,8 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
+use wheelhouse_base::text::trim;
 use wheelhouse_runtime::files;
-use wheelhouse_tenant_types::parse::trim;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ProfileError {

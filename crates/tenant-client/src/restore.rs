@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use wheelhouse_tenant_types::{Cluster, ClusterState, RestorePhase};
+use wheelhouse_kinds::fleet::cluster::backup::RestorePhase;
+use wheelhouse_tenant_types::{Cluster, ClusterState};
 
 use crate::{Api, ApiError, Reply};
 

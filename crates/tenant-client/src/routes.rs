@@ -6,6 +6,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use wheelhouse_tenant_types::offer::Offers;
+use wheelhouse_tenant_types::url::with_query;
 use wheelhouse_tenant_types::{
     ApiKey, ApiKeyRequest, Backup, Cluster, ClusterPatch, ClusterRequest, Credential, CredentialRequest, DeletedCluster, DiffQuery, ExportQuery,
     Import, ImportAttempt, ImportBatch, ImportReport, ImportRequest, ImportStart, MonthQuery, MonthlyUsage, NewApiKey, NewKubeconfig, NewNodeToken,
@@ -14,7 +15,7 @@ use wheelhouse_tenant_types::{
 };
 use wheelhouse_tenant_types::{CopyVolumesRequest, ExtendRequest, Maintenance, NetworkPaths, RestoreVolumesRequest, VolumeBackups, VolumeCopies};
 
-use crate::url::{item, with_query};
+use crate::url::item;
 use crate::{Api, ApiError, Download, Reply};
 
 pub(crate) type One<T> = Result<Reply<T>, ApiError>;
@@ -234,12 +235,12 @@ impl Api {
         self.read(&of_cluster(cluster, "/backup")?).await
     }
 
-    /// The body is an [`Export`](crate::types::Export), which can be as large as the cluster.
+    /// The body is an [`Export`](wheelhouse_tenant_types::Export), which can be as large as the cluster.
     pub async fn export(&self, cluster: &str, query: &ExportQuery) -> Result<Download, ApiError> {
         self.download(&with_query(&of_cluster(cluster, "/backup/export")?, &query.pairs()), None).await
     }
 
-    /// The body is a [`Diff`](crate::types::Diff), which can be as large as the cluster.
+    /// The body is a [`Diff`](wheelhouse_tenant_types::Diff), which can be as large as the cluster.
     pub async fn diff(&self, cluster: &str, query: &DiffQuery) -> Result<Download, ApiError> {
         self.download(&with_query(&of_cluster(cluster, "/backup/diff")?, &query.pairs()), None).await
     }

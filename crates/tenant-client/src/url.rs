@@ -1,8 +1,7 @@
-//! Paths and queries. What a user typed becomes one segment or one value, and never syntax.
+//! Paths. What a user typed becomes one segment, and never syntax.
 
 use wheelhouse_meta::uri::escape;
 use wheelhouse_tenant_types::Problem;
-pub(crate) use wheelhouse_tenant_types::url::form;
 
 use crate::ApiError;
 
@@ -21,13 +20,10 @@ pub fn item(collection: &str, what: &str, name: &str) -> Result<String, ApiError
     Ok(format!("{collection}/{}", escape(name)))
 }
 
-/// Appends a query with escaped values to a path or a URL.
-pub fn with_query(path: &str, pairs: &[(&str, String)]) -> String {
-    wheelhouse_tenant_types::url::with_query(path, pairs)
-}
-
 #[cfg(test)]
 mod tests {
+    use wheelhouse_tenant_types::url::with_query;
+
     use super::*;
 
     #[test]
@@ -45,6 +41,6 @@ mod tests {
 
     #[test]
     fn a_value_cannot_add_a_parameter() {
-        assert_eq!(with_query("/p", &[("namespace", "a&kind=b".into()), ("at", "+01:00".into())]), "/p?namespace=a%26kind%3Db&at=%2B01%3A00");
+        assert_eq!(with_query("/p", &[("namespace", "a&kind=b"), ("at", "+01:00")]), "/p?namespace=a%26kind%3Db&at=%2B01%3A00");
     }
 }

@@ -3,8 +3,9 @@
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
+use wheelhouse_kinds::fleet::Role;
 
-use crate::{Role, foreign};
+use crate::foreign;
 
 /// An account to create.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]

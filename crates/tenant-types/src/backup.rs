@@ -3,9 +3,10 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
+use wheelhouse_base::{Point, Span};
 
+use crate::foreign;
 use crate::words::open_enum;
-use crate::{Point, Span, foreign};
 
 /// What can be restored.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]

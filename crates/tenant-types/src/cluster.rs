@@ -2,8 +2,13 @@
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+use wheelhouse_base::Point;
+use wheelhouse_base::text::trim;
+use wheelhouse_kinds::fleet;
+use wheelhouse_kinds::fleet::cluster::backup::RestorePhase;
+use wheelhouse_kinds::fleet::limits::Usage as LimitUsage;
 
-use crate::{Condition, LimitUsage, Point, RestorePhase, SettingValues, Upgrade, VersionState, foreign, parse};
+use crate::{Condition, SettingValues, Upgrade, VersionState, foreign};
 
 /// A cluster to create.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -112,9 +117,9 @@ impl ClusterPatch {
     /// Appends a range to a cluster's additional `ranges`, unless they have it. Of two concurrent patches, the server refuses the one that would
     /// drop the other's range.
     pub fn adding_pod_cidr(mut ranges: Vec<String>, range: &str) -> Result<Self, String> {
-        let range = parse::trim(range);
+        let range = trim(range);
         if !ranges.iter().any(|known| known == range) {
-            ranges.push(parse::pod_cidr(range)?.to_owned());
+            ranges.push(fleet::cluster::pod_cidr(range)?.to_owned());
         }
         Ok(Self { additional_pod_cidrs: Some(ranges), ..Self::default() })
     }

@@ -19,9 +19,6 @@ use crate::scaling;
 
 pub const RECORD: Annotation<Consent> = annotations::CONSENT.of();
 pub const INVENTORY: Annotation<Inventory> = annotations::VOLUMES.of();
-pub const ANNOTATION: &str = RECORD.key;
-pub const INVENTORY_ANNOTATION: &str = INVENTORY.key;
-pub const REFRESH_ANNOTATION: &str = annotations::REFRESH_VOLUMES.key;
 /// The request header that carries [`shown`].
 pub const SHOWN_HEADER: &str = "wheelhouse-shown-volumes";
 
@@ -186,7 +183,7 @@ mod tests {
         let holders = [1, 2, 3].map(|n| json!({"node": format!("n-{n}"), "volumes": [format!("pvc-{n}")], "hasClaims": n != 2}));
         let instances = [1, 2, 3, 4].map(|n| json!({"id": format!("i-{n}"), "node": format!("n-{n}"), "ordinal": n, "state": "Ready"}));
         let condition = json!({"type": HOLDS_VOLUMES, "status": "True", "reason": "R", "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"});
-        let metadata = json!({"annotations": {INVENTORY_ANNOTATION: json!({"holders": holders}).to_string()}});
+        let metadata = json!({"annotations": {INVENTORY.key: json!({"holders": holders}).to_string()}});
         serde_json::from_value(json!({"metadata": metadata, "spec": {"desired": 4}, "status": {"instances": instances, "conditions": [condition]}}))
             .unwrap()
     }
@@ -216,7 +213,7 @@ mod tests {
         let mut group = group();
         group.spec.desired = Some(0);
         record(&mut group, Request::Size(1));
-        assert_eq!(group.annotation(ANNOTATION), None);
+        assert_eq!(group.annotation(RECORD.key), None);
     }
 
     #[test]
@@ -232,7 +229,7 @@ mod tests {
     #[test]
     fn an_unreadable_record_gives_up_nothing() {
         let mut group = group();
-        group.metadata.annotations.get_or_insert_default().insert(ANNOTATION.to_owned(), r#"{"deletion": true, "removals": 7}"#.to_owned());
+        group.metadata.annotations.get_or_insert_default().insert(RECORD.key.to_owned(), r#"{"deletion": true, "removals": 7}"#.to_owned());
         assert_eq!(Consent::of(&group), Consent::default());
     }
 }

@@ -98,7 +98,7 @@ const PROVIDER_PATTERN: &str = r"^(ec2|local|ec2\.[a-z0-9-]{1,30}|driver\.[a-z0-
 
 listed!(KubernetesVersion, crate::words::one_of(wheelhouse_kinds::fleet::cluster::VERSIONS));
 listed!(ProviderName, utoipa::openapi::ObjectBuilder::new().schema_type(utoipa::openapi::Type::String).pattern(Some(PROVIDER_PATTERN)).build());
-listed!(Role, crate::words::one_of(&crate::Role::ALL.map(crate::Role::as_str)));
+listed!(Role, crate::words::one_of(&wheelhouse_kinds::fleet::Role::ALL.map(wheelhouse_kinds::fleet::Role::as_str)));
 listed!(Replicas, utoipa::openapi::ObjectBuilder::new().schema_type(utoipa::openapi::Type::Integer).enum_values(Some([3, 5])).build());
 
 #[cfg(test)]
@@ -121,8 +121,8 @@ mod tests {
         let condition = json!({"type": "Ready", "status": "True", "lastTransitionTime": time, "observedGeneration": 1});
         assert_describes::<super::Condition, crate::Condition>(condition);
         assert_describes::<super::Taint, crate::Taint>(json!({"key": "a", "value": "b", "effect": "NoSchedule"}));
-        assert_describes::<super::Span, crate::Span>(json!({"from": point, "to": point}));
-        assert_describes::<super::Point, crate::Point>(point);
-        assert_describes::<super::LimitUsage, crate::LimitUsage>(json!({}));
+        assert_describes::<super::Span, wheelhouse_base::Span>(json!({"from": point, "to": point}));
+        assert_describes::<super::Point, wheelhouse_base::Point>(point);
+        assert_describes::<super::LimitUsage, wheelhouse_kinds::fleet::limits::Usage>(json!({}));
     }
 }

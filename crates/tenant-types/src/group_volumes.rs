@@ -13,9 +13,6 @@ pub const MACHINES_RETAINED: &str = "MachinesRetained";
 /// In `removeInstances`, precedes the ID of a retained machine. A plain ID never erases one,
 /// because cluster-autoscaler sends those.
 pub const RETAINED_PREFIX: &str = "retained/";
-/// Comma-separated values of [`retention`] that the user has ended. Each includes its deadline,
-/// so it does not apply if the machine returns and is retained again.
-pub const DISCARDS_ANNOTATION: &str = wheelhouse_kinds::fleet::annotations::DISCARD_INSTANCES.key;
 /// How long a removed machine keeps its disk.
 pub const RETENTION_DAYS: i64 = 7;
 
@@ -32,7 +29,8 @@ pub fn entry(machine: &str, claims: &[String]) -> String {
     }
 }
 
-/// Identifies one retention of a machine. `until` is in seconds since 1970.
+/// Identifies one retention of a machine, as a user's discard names it. With the deadline, a discard does not apply if the machine returns
+/// and is retained again. `until` is in seconds since 1970.
 pub fn retention(id: &str, until: i64) -> String {
     format!("{id} until {}", jiff::Timestamp::from_second(until).unwrap_or(jiff::Timestamp::MAX))
 }

@@ -46,14 +46,6 @@ mod words;
 
 pub use k8s_openapi::api::core::v1::Taint;
 pub use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-pub use wheelhouse_base::{Moment, Point, Span};
-pub use wheelhouse_kinds::fleet::Role;
-pub use wheelhouse_kinds::fleet::account_settings::{
-    ClaimMappings, ClaimOrExpression, ClaimValidationRule, ExtraMapping, Issuer, PrefixedClaim, UserValidationRule,
-};
-pub use wheelhouse_kinds::fleet::cluster::backup::RestorePhase;
-pub use wheelhouse_kinds::fleet::cluster::settings::Setting;
-pub use wheelhouse_kinds::fleet::limits::Usage as LimitUsage;
 
 pub use account::{ApiKey, ApiKeyRequest, FirstApiKey, NewApiKey, NewTenant, Quota, Scope, SignUp, Tenant};
 pub use agent::{AgentBuild, AgentState, AgentUpgrade, AgentUpgradeRequest, Agents, NodeAgent};
@@ -93,6 +85,7 @@ pub use volume_copies::{ClaimBackup, ClaimQuery, CopyVolumesRequest, RestoreVolu
 #[cfg(test)]
 mod tests {
     use serde_json::{from_value, json};
+    use wheelhouse_kinds::fleet::cluster::backup::RestorePhase;
 
     use super::*;
 

@@ -3,9 +3,9 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use wheelhouse_kinds::fleet::role::EVERY_CLUSTER;
-use wheelhouse_kinds::fleet::{self, account_settings};
+use wheelhouse_kinds::fleet::{self, Role, account_settings};
 
-use crate::{Role, foreign};
+use crate::foreign;
 
 /// A role to give to one user or one group.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]

@@ -10,7 +10,6 @@ use crate::foreign;
 pub const LEASE_PREFIX: &str = "node-groups-";
 /// On that Lease.
 pub const REGISTRATION: Annotation<Registration> = annotations::PROVIDER.of();
-pub const ANNOTATION: &str = annotations::PROVIDER.key;
 
 /// Node group providers.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]

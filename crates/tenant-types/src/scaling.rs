@@ -13,8 +13,6 @@ use wheelhouse_kinds::fleet::{NodeGroup, annotations};
 pub const ENABLED_ANNOTATION: &str = "autoscaling.wheelhouse.dev/enabled";
 /// How long a node must be unneeded before the autoscaler removes it.
 pub const DELAY_ANNOTATION: &str = "autoscaling.wheelhouse.dev/scale-down-delay-seconds";
-/// Comma-separated ids of machines to drain and terminate. The write that adds an id also lowers `spec.desired`, so the machine is not replaced.
-pub const REMOVALS_ANNOTATION: &str = annotations::REMOVE_INSTANCES.key;
 
 /// The same as cluster-autoscaler's `--scale-down-unneeded-time`.
 pub const DEFAULT_DELAY_SECONDS: i64 = 600;
@@ -41,12 +39,12 @@ pub fn scale_down_delay(group: &NodeGroup) -> Duration {
     Duration::from_secs(seconds.unsigned_abs())
 }
 
-/// The ids in [`REMOVALS_ANNOTATION`].
+/// The ids of the machines to drain and terminate. The write that adds one also lowers `spec.desired`, so the machine is not replaced.
 pub fn removals(group: &NodeGroup) -> BTreeSet<&str> {
     annotations::REMOVE_INSTANCES.items(&group.metadata).filter(|id| !id.is_empty()).collect()
 }
 
-/// The value of [`REMOVALS_ANNOTATION`] with `added`, and without the machines that no longer exist.
+/// The value of [`annotations::REMOVE_INSTANCES`] with `added`, and without the machines that no longer exist.
 pub fn removals_with(group: &NodeGroup, added: &[String]) -> String {
     let exists = |id: &&str| group.status.iter().flat_map(|status| &status.instances).any(|instance| instance.id == *id);
     let ids: BTreeSet<&str> = removals(group).into_iter().filter(exists).chain(added.iter().map(String::as_str)).collect();
@@ -70,7 +68,7 @@ mod tests {
 
     #[test]
     fn removals_drop_machines_that_no_longer_exist() {
-        let group = json!({"metadata": {"annotations": {REMOVALS_ANNOTATION: "i-1,i-2"}}, "status": {"instances": [{"id": "i-2"}, {"id": "i-3"}]}});
+        let group = json!({"metadata": {"annotations": {annotations::REMOVE_INSTANCES.key: "i-1,i-2"}}, "status": {"instances": [{"id": "i-2"}, {"id": "i-3"}]}});
         assert_eq!(removals_with(&serde_json::from_value(group).unwrap(), &["i-3".to_owned()]), "i-2,i-3");
     }
 }

@@ -15,10 +15,10 @@ use serde_json::{Value, json};
 use tokio::sync::watch;
 use wheelhouse_cni::daemon::{self, Config, Report, Routing, Settings};
 use wheelhouse_cni::plugin::call;
+use wheelhouse_kinds::fleet::cluster::settings::PodEncryption;
 use wheelhouse_net::KernelSupport;
 use wheelhouse_net::testing::{Capture, Namespace, PATIENCE, SILENCE, ask, can_run, enter};
 use wheelhouse_runtime::shutdown::{StopHandle, stop_pair};
-use wheelhouse_tenant_types::mesh::PodEncryption;
 use wheelhouse_tenant_types::mesh::{KEY, PORT, RELAY, SITE};
 
 use crate::cluster::api::Api;

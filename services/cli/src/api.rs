@@ -1,11 +1,9 @@
 //! The tenant API, as the commands reach it: what the flags and their environment say counts before the saved profile.
 
-use wheelhouse_tenant_client::{Overrides, Profile, resolve};
+use wheelhouse_tenant_client::{Api, Overrides, Profile, resolve};
 
 use crate::args::Connection;
 use crate::error::CliError;
-
-pub use wheelhouse_tenant_client::{Api, Reply};
 
 /// A client with the caller's API key.
 pub fn connect(connection: &Connection) -> Result<Api, CliError> {

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Parser, Subcommand, ValueEnum};
-use wheelhouse_tenant_client::types::Role;
+use wheelhouse_kinds::fleet::Role;
 
 use crate::commands::expiry::Ttl;
 use crate::commands::{account, backup, cluster_access, key, login, member, profile, provider, tenant, token, up, upgrade};
@@ -214,7 +214,7 @@ pub struct Signup {
 pub enum Cluster {
     /// Create a cluster.
     // Its own `--version` is Kubernetes'.
-    #[command(disable_version_flag = true, after_help = crate::moment::HELP)]
+    #[command(disable_version_flag = true, after_help = wheelhouse_tenant_types::parse::MOMENT_HELP)]
     Create {
         /// Name of the new cluster: lower-case letters, digits, hyphens and dots.
         name: String,
@@ -337,7 +337,7 @@ pub enum Cluster {
     /// Print Helm values with which kube-prometheus-stack monitors the control plane.
     Monitoring(ClusterName),
     /// Search or follow a cluster's audit log: who did what.
-    #[command(after_help = crate::moment::HELP)]
+    #[command(after_help = wheelhouse_tenant_types::parse::MOMENT_HELP)]
     Audit(Box<crate::commands::audit::OfCluster>),
     /// Show or change what a cluster's audit log records.
     AuditPolicy(crate::commands::audit_policy::Options),
@@ -703,7 +703,8 @@ fn label(text: &str) -> Result<(String, String), String> {
 pub fn duration(text: &str) -> Result<Duration, String> {
     match text.parse() {
         Ok(seconds) => Ok(Duration::from_secs(seconds)),
-        Err(_) => wheelhouse_tenant_client::duration(text).ok_or_else(|| format!("{text:?} is not a duration; write it like 90s, 5m, 8h or 30d")),
+        Err(_) => wheelhouse_kinds::fleet::cluster::settings::duration(text)
+            .ok_or_else(|| format!("{text:?} is not a duration; write it like 90s, 5m, 8h or 30d")),
     }
 }
 

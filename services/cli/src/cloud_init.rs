@@ -1,7 +1,7 @@
 //! Fills in the cloud-init template of `wheelhouse-node` from a join command.
 
 use serde_json::Value;
-use wheelhouse_tenant_client::types::agent_protocol::with_url_check;
+use wheelhouse_tenant_types::agent_protocol::with_url_check;
 
 use crate::error::CliError;
 

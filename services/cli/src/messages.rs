@@ -5,7 +5,7 @@ use wheelhouse_base::phrases::{OVERLAP, missing_name};
 use wheelhouse_kinds::fleet::cluster::unattended::PROTECTED_AND_EXPIRING;
 use wheelhouse_meta::field::FieldErrorKind;
 use wheelhouse_meta::validation::without_regex;
-use wheelhouse_tenant_client::types::{FieldProblem, Problem};
+use wheelhouse_tenant_types::{FieldProblem, Problem};
 
 /// Fields of the tenant API, and the flags that set them.
 const FLAGS: &[(&str, &str)] = &[

@@ -3,8 +3,8 @@
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use wheelhouse_base::phrases::RESTORABLE_PERIODS;
-pub use wheelhouse_tenant_client::types::parse::MOMENT_HELP as HELP;
-use wheelhouse_tenant_client::types::{Moment, Point, parse::moment};
+use wheelhouse_base::{Moment, Point};
+use wheelhouse_tenant_types::parse::moment;
 
 /// Resolves local times and ages against the clock, so a slow confirmation does not move the moment.
 pub fn parse(text: &str) -> Result<Moment, String> {

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use rustix::fs::{FileType, Mode, fstat};
 use serde::Serialize;
 use serde_json::{Value, json};
-use wheelhouse_tenant_client::types::parse::is_unprintable;
+use wheelhouse_tenant_types::parse::is_unprintable;
 
 use crate::args::Output;
 

@@ -1,8 +1,7 @@
 //! Adds profiles without ever replacing a saved API key: it may be the only way into its account.
 
-use wheelhouse_tenant_client::{Config, Overrides, Profile};
+use wheelhouse_tenant_client::{Api, Config, Overrides, Profile};
 
-use crate::api::Api;
 use crate::error::CliError;
 
 /// The profile that `wheelhouse up` creates.

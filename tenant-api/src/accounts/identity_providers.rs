@@ -4,17 +4,17 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use wheelhouse_access::authn::jwt::{Authenticator, KeySet, Purpose, Token};
+use wheelhouse_base::text::trim;
 use wheelhouse_client::ListOptions;
 use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, MAX_PROVIDERS, Provider};
 use wheelhouse_runtime::egress::issuers;
 use wheelhouse_runtime::tls;
-use wheelhouse_tenant_types::parse::trim;
-use wheelhouse_tenant_types::{Grant, IdentityProvider, IdentityProviderRequest, ProviderTest, ProviderTestRequest};
+use wheelhouse_tenant_types::{Grant, IdentityProvider, IdentityProviderRequest, Items, ProviderTest, ProviderTestRequest};
 
 use crate::accounts::oidc::{self, Failure};
 use crate::accounts::{account_settings, stored_keys};
 use crate::auth::{Caller, settings_of};
-use crate::pages::{Items, Page, Sent};
+use crate::pages::{Page, Sent};
 use crate::problem::Problem;
 use crate::state::{App, operator_key};
 

@@ -6,11 +6,11 @@ use axum::http::StatusCode;
 use wheelhouse_kinds::fleet;
 use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, MAX_MEMBERS, Member as Stored};
 use wheelhouse_kinds::fleet::annotations::DEFAULT_CLUSTER_TTL;
-use wheelhouse_tenant_types::{Member, MemberRequest, Settings, SettingsPatch};
+use wheelhouse_tenant_types::{Items, Member, MemberRequest, Settings, SettingsPatch};
 
 use crate::accounts::account_settings;
 use crate::auth::{Caller, settings_of};
-use crate::pages::{Items, Page, Sent};
+use crate::pages::{Page, Sent};
 use crate::problem::Problem;
 use crate::state::App;
 use crate::time_to_live;

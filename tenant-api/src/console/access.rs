@@ -6,7 +6,7 @@ use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::{Cluster, Role};
-use wheelhouse_tenant_types::ClusterPatch;
+use wheelhouse_tenant_types::{Cluster as PublicCluster, ClusterPatch};
 
 use super::cluster_list::Done;
 use super::form::Submitted;
@@ -14,7 +14,7 @@ use super::frame::ClusterPage;
 use super::parts::{Field, card, confirmed, copyable, done, field, hidden, prose, trouble};
 use super::session::Session;
 use super::sign_in::Nothing;
-use crate::clusters::{self, PublicCluster, issuer};
+use crate::clusters::{self, issuer};
 use crate::problem::Problem;
 
 #[derive(Deserialize)]

@@ -7,7 +7,7 @@ use axum::response::{Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::Role;
-use wheelhouse_tenant_types::{ApiKey, ApiKeyRequest, NewApiKey};
+use wheelhouse_tenant_types::{ApiKey, ApiKeyRequest, Items, NewApiKey, Scope};
 
 use super::cluster_list::Done;
 use super::form::Submitted;
@@ -17,8 +17,7 @@ use super::parts::{ACTIONS, choice, confirmed, copyable, data_table, description
 use super::session::Session;
 use super::sign_in::Nothing;
 use crate::api_keys;
-use crate::auth::Scope;
-use crate::pages::{Items, Page};
+use crate::pages::Page;
 use crate::problem::Problem;
 use crate::time_to_live;
 
@@ -199,7 +198,7 @@ mod tests {
     #[test]
     fn a_new_key_is_shown_and_no_other() {
         let list = Items { items: vec![], next: None };
-        let made = NewApiKey { key: PublicKey { id: "a".into(), ..PublicKey::default() }, text: "whk_a_secret".into() };
+        let made = NewApiKey { key: ApiKey { id: "a".into(), ..ApiKey::default() }, text: "whk_a_secret".into() };
         let page = |made| view(&View { token: Some("t"), list: &list, own: "", outcome: &Outcome { made, ..Outcome::default() } }).into_string();
         assert!(page(Some(&made)).contains("whk_a_secret") && !page(None).contains("whk_"));
     }

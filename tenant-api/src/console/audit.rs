@@ -7,6 +7,7 @@ use axum::response::Response;
 use maud::{Markup, html};
 use serde::{Deserialize, Serialize};
 use wheelhouse_base::Moment;
+use wheelhouse_base::text::trim;
 use wheelhouse_kinds::fleet::{Cluster, Role};
 use wheelhouse_tenant_types::{AuditEvent, AuditQuery, parse};
 
@@ -59,7 +60,7 @@ impl Filter {
     }
 
     fn query(&self, now: jiff::Timestamp) -> Result<AuditQuery, Problem> {
-        let text = |text: &str| Some(parse::trim(text).to_owned()).filter(|text| !text.is_empty());
+        let text = |text: &str| Some(trim(text).to_owned()).filter(|text| !text.is_empty());
         let to = text(&self.until).map(|until| match parse::moment(&until, now, || Ok(jiff::tz::TimeZone::UTC)) {
             Ok(time @ Moment::Time(_)) => Ok(time.to_string()),
             _ => Err(Problem::invalid("until", "must be an age such as 2h, or a time in UTC such as 2026-12-25 14:05")),

@@ -5,6 +5,7 @@ use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_access::audit::Policy;
+use wheelhouse_base::text::trim;
 use wheelhouse_client::yaml;
 use wheelhouse_kinds::fleet::Role;
 use wheelhouse_tenant_types::{AuditPolicyRequest, parse};
@@ -38,7 +39,7 @@ impl Fields {
                 "has YAML anchors, backslashes or too many brackets; set it with `wheelhouse cluster audit-policy`",
             ));
         }
-        let policy = (!parse::trim(&self.policy).is_empty()).then(|| parse::audit_policy(&self.policy)).transpose();
+        let policy = (!trim(&self.policy).is_empty()).then(|| parse::audit_policy(&self.policy)).transpose();
         let policy = policy.map_err(|rule| Problem::invalid("policy", rule))?;
         // A default that was not edited keeps following the service's.
         Ok(AuditPolicyRequest { policy: policy.filter(|policy| *policy != Policy::default_document()), strict: self.strict })

@@ -3,12 +3,12 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use maud::{Markup, html};
 use wheelhouse_kinds::fleet::conditions::{DEGRADED, is_true, reason};
+use wheelhouse_tenant_types::{Cluster as PublicCluster, ClusterState};
 
 use super::layout::state;
 use super::limits;
 use super::parts::{prose, time, titled};
 use super::stream::Fragment;
-use crate::clusters::{ClusterState, PublicCluster};
 
 pub fn details(cluster: &PublicCluster, is_admin: bool) -> Markup {
     html! {

@@ -13,15 +13,15 @@ use futures::StreamExt;
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::Role;
-use wheelhouse_tenant_types::Cluster as PublicCluster;
+use wheelhouse_tenant_types::{Cluster as PublicCluster, ClusterState, Items};
 
 use super::layout::{Shell, page as answer, state};
 use super::overview::{Glance, glance};
 use super::parts::{data_table, done, empty, more, time};
 use super::session::Session;
 use super::stream::Fragment;
-use crate::clusters::{self, ClusterState};
-use crate::pages::{Items, Page};
+use crate::clusters;
+use crate::pages::Page;
 use crate::problem::Problem;
 
 /// Each cluster that is read costs a connection and seven lists.
@@ -136,8 +136,9 @@ pub async fn page(session: Session, headers: HeaderMap, Query(query): Query<Page
 
 #[cfg(test)]
 mod tests {
+    use wheelhouse_tenant_types::Cluster as PublicCluster;
+
     use super::*;
-    use crate::clusters::PublicCluster;
     use crate::console::inventory::Health;
 
     #[test]

@@ -5,14 +5,14 @@ use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_tenant_types::group_volumes::deletion_warning;
-use wheelhouse_tenant_types::{NodeGroup, consent};
+use wheelhouse_tenant_types::{Cluster as PublicCluster, NodeGroup, consent};
 
 use super::backups::deleted::prospect;
 use super::form::Submitted;
 use super::frame::ClusterPage;
 use super::parts::{Field, field, hidden, trouble};
 use super::session::Session;
-use crate::clusters::{self, PublicCluster, find};
+use crate::clusters::{self, find};
 use crate::node_groups;
 use crate::pages::Page;
 use crate::problem::Problem;

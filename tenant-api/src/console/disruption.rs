@@ -3,10 +3,10 @@
 use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::NodeGroupKind;
 use wheelhouse_kinds::kind::{RequestContext, TypedKind};
-use wheelhouse_tenant_types::{group_volumes, scaling};
+use wheelhouse_tenant_types::{NodeGroupPatch as Settings, group_volumes, scaling};
 
 use super::parts::count;
-use crate::node_groups::{Settings, public};
+use crate::node_groups::public;
 use crate::nodes::node_group_scaling;
 
 /// One sentence for each way in which new sizes, labels or autoscaling terminate machines.

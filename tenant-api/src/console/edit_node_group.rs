@@ -10,7 +10,7 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::roll;
-use wheelhouse_tenant_types::{consent, scaling};
+use wheelhouse_tenant_types::{NodeGroupPatch as Settings, consent, scaling};
 
 use super::disruption;
 use super::form::Submitted;
@@ -19,7 +19,7 @@ use super::node_groups::number;
 use super::parts::{Field, confirmed, field, hidden, trouble};
 use super::session::Session;
 use super::sign_in::Nothing;
-use crate::node_groups::{self, Settings};
+use crate::node_groups;
 use crate::pages::Page;
 use crate::problem::Problem;
 

@@ -7,13 +7,13 @@ use k8s_openapi::api::core::v1::Event;
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_meta::uri::escape;
+use wheelhouse_tenant_types::Cluster as PublicCluster;
 
 use super::frame::ClusterPage;
 use super::inventory::contains_words;
 use super::parts::{empty, shortened, time, unread_in};
 use super::session::Session;
 use crate::cluster_access::reader::ClusterReader;
-use crate::clusters::PublicCluster;
 use crate::problem::Problem;
 
 /// Events that are read. Lists are in the order of names and not of time, so of a busier cluster these are not surely the newest.

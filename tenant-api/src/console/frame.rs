@@ -4,13 +4,14 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use maud::{Markup, html};
 use wheelhouse_kinds::fleet::{Cluster, Role};
+use wheelhouse_tenant_types::Cluster as PublicCluster;
 
 use super::form::token;
 use super::layout::{Account, Shell, cluster_head_for, page_with};
 use super::parts::unread_in;
 use super::session::Session;
 use crate::cluster_access::reader::ClusterReader;
-use crate::clusters::{PublicCluster, find, public};
+use crate::clusters::{find, public};
 use crate::problem::Problem;
 
 impl Session {

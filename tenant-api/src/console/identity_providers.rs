@@ -4,8 +4,8 @@ use axum::extract::{Path, Query};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
+use wheelhouse_base::text::trim;
 use wheelhouse_kinds::fleet::Role;
-use wheelhouse_tenant_types::parse::trim;
 use wheelhouse_tenant_types::{IdentityProvider, IdentityProviderRequest, Preset, ProviderLoginRequest, ProviderTest};
 
 use super::cluster_list::Done;

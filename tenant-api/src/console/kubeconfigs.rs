@@ -8,6 +8,7 @@ use jiff::Timestamp;
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::Role;
+use wheelhouse_tenant_types::{Cluster as PublicCluster, Credential as PublicCredential, CredentialRequest, Items, NewKubeconfig};
 
 use super::cluster_list::Done;
 use super::form::Submitted;
@@ -15,10 +16,9 @@ use super::frame::ClusterPage;
 use super::parts::{choice, copyable, credentials, description_field, done, empty, hidden, more, titled, trouble, unread_in};
 use super::session::Session;
 use super::sign_in::Nothing;
-use crate::clusters::PublicCluster;
-use crate::credentials::{Create, KUBECONFIGS, PublicCredential};
-use crate::kubeconfigs::{MadeKubeconfig, make};
-use crate::pages::{Items, Page};
+use crate::credentials::KUBECONFIGS;
+use crate::kubeconfigs::make;
+use crate::pages::Page;
 use crate::problem::Problem;
 
 /// How long a credential of a cluster may live, in seconds, with words.
@@ -35,9 +35,9 @@ pub struct Wanted {
 
 impl Wanted {
     /// A number that is none is passed on as 0, which the API refuses with its reason.
-    pub fn request(&self) -> Create {
+    pub fn request(&self) -> CredentialRequest {
         let ttl = Some(self.ttl.trim()).filter(|text| !text.is_empty());
-        Create { ttl_seconds: ttl.map(|text| text.parse().unwrap_or(0)), description: self.description.trim().to_owned() }
+        CredentialRequest { ttl_seconds: ttl.map(|text| text.parse().unwrap_or(0)), description: self.description.trim().to_owned() }
     }
 }
 
@@ -147,7 +147,7 @@ pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Wanted>) 
     let Submitted { holder: session, fields, once } = form;
     let made = async { make(&session.app, &session.caller, &name, &fields.request(), &mut once.draw(&session.app)?).await };
     match made.await {
-        Ok(MadeKubeconfig { kubeconfig, .. }) => {
+        Ok(NewKubeconfig { kubeconfig, .. }) => {
             let file =
                 HeaderValue::from_str(&format!("attachment; filename=\"{name}.kubeconfig\"")).unwrap_or(HeaderValue::from_static("attachment"));
             Ok(([(CONTENT_TYPE, HeaderValue::from_static("application/yaml")), (CONTENT_DISPOSITION, file)], kubeconfig).into_response())

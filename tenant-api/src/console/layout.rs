@@ -5,11 +5,11 @@ use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use wheelhouse_kinds::fleet::{Grants, Role};
+use wheelhouse_tenant_types::Cluster as PublicCluster;
 
 use super::assets;
 use super::parts::{hidden, pill};
 use super::session::Session;
-use crate::clusters::PublicCluster;
 
 /// Who is signed in, for the top of the page.
 #[derive(Clone, Debug, Default)]

@@ -77,7 +77,6 @@ use wheelhouse_kinds::fleet::Role::{Admin, Auditor, Owner, User, Viewer};
 
 use crate::auth::permission::Need::{self, Account, Any, Cluster, Open, Somewhere};
 use crate::state::App;
-pub use crate::state::live::Live;
 
 /// The console's pages. No name of a cluster can meet a page's: `/clusters/` is followed by names alone.
 pub fn router() -> Router<App> {

@@ -8,7 +8,7 @@ use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::{reason, state};
 use wheelhouse_tenant_types::group_volumes::{self, MACHINES_RETAINED};
 use wheelhouse_tenant_types::offer::Offer;
-use wheelhouse_tenant_types::{consent, scaling, url};
+use wheelhouse_tenant_types::{Cluster as PublicCluster, Items, NodeGroupPatch as Settings, consent, scaling, url};
 
 use super::edit_node_group::{format_labels, labels_field, parse_labels};
 use super::form::Submitted;
@@ -17,9 +17,7 @@ use super::parts::{ACTIONS, Field, choice, confirmed, data_table, empty, field, 
 use super::session::Session;
 use super::sign_in::Nothing;
 use super::stream::Fragment;
-use crate::clusters::PublicCluster;
-use crate::node_groups::{self, Create, Settings, blocked_by};
-use crate::pages::Items;
+use crate::node_groups::{self, Create, blocked_by};
 use crate::problem::Problem;
 
 #[derive(Default, Deserialize)]

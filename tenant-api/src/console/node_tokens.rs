@@ -5,6 +5,7 @@ use axum::http::StatusCode;
 use axum::http::header::CONTENT_DISPOSITION;
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
+use wheelhouse_tenant_types::{Credential as PublicCredential, CredentialRequest, Items, NewNodeToken};
 
 use super::cluster_list::Done;
 use super::form::Submitted;
@@ -14,9 +15,9 @@ use super::parts::{copyable, credentials, done, empty, hidden, more, prose, time
 use super::session::Session;
 use super::sign_in::Nothing;
 use crate::clusters::find;
-use crate::credentials::{NODE_TOKENS, PublicCredential};
-use crate::node_tokens::{MadeToken, make};
-use crate::pages::{Items, Page};
+use crate::credentials::NODE_TOKENS;
+use crate::node_tokens::make;
+use crate::pages::Page;
 use crate::problem::Problem;
 
 /// What the request adds to the page.
@@ -25,7 +26,7 @@ struct Outcome<'a> {
     done: Option<&'a str>,
     fields: Wanted,
     problem: Option<&'a Problem>,
-    made: Option<&'a MadeToken>,
+    made: Option<&'a NewNodeToken>,
 }
 
 fn view(page: &ClusterPage<'_>, list: &Result<Items<PublicCredential>, Problem>, outcome: &Outcome<'_>) -> Markup {
@@ -63,7 +64,7 @@ fn view(page: &ClusterPage<'_>, list: &Result<Items<PublicCredential>, Problem>,
 }
 
 /// The command, as long as it can be shown.
-fn fresh(made: &MadeToken) -> Markup {
+fn fresh(made: &NewNodeToken) -> Markup {
     html! {
         section.card.fresh aria-labelledby="join-title" {
             h2 id="join-title" { "Join a machine" }
@@ -98,7 +99,7 @@ pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Wanted>) 
 pub async fn script(Path(name): Path<String>, form: Submitted<Session, Nothing>) -> Result<Response, Problem> {
     let caller = &form.holder.caller;
     let script = crate::nodes::agents::script(&form.holder.app, caller, &find(caller, &name).await?).await?;
-    let request = crate::credentials::Create { ttl_seconds: None, description: "join script".to_owned() };
+    let request = CredentialRequest { ttl_seconds: None, description: "join script".to_owned() };
     let made = make(&form.holder.app, caller, &name, &request, &mut form.once.draw(&form.holder.app)?).await?;
     Ok(([(CONTENT_DISPOSITION, "attachment; filename=join.sh")], script.with_token(&made.token, &[])).into_response())
 }
@@ -114,7 +115,7 @@ mod tests {
 
     #[test]
     fn the_command_is_there_to_be_copied() {
-        let made = MadeToken {
+        let made = NewNodeToken {
             credential: PublicCredential { id: "abcdef".into(), ..PublicCredential::default() },
             token: "abcdef.0123".into(),
             ca_cert_hash: "sha256:00".into(),

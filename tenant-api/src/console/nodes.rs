@@ -7,6 +7,7 @@ use maud::{Markup, html};
 use serde_json::Value;
 use wheelhouse_kinds::fleet::node_group::NODE_LABEL;
 use wheelhouse_kinds::fleet::{NodeGroup, Role};
+use wheelhouse_tenant_types::Items;
 use wheelhouse_tenant_types::agent_protocol::AgentNode;
 
 use super::cluster_list::Done;
@@ -19,7 +20,7 @@ use super::stream::Fragment;
 use crate::auth::Caller;
 use crate::cluster_access::open;
 use crate::node_groups::all;
-use crate::pages::{Items, Page, page as items};
+use crate::pages::{Page, page as items};
 use crate::problem::Problem;
 use crate::state::App;
 

@@ -7,6 +7,7 @@ use serde::Deserialize;
 use wheelhouse_kinds::fleet::conditions::{VOLUMES_COPIED, WITHIN_LIMITS, WITHIN_QUOTA};
 use wheelhouse_kinds::fleet::limits::Limit;
 use wheelhouse_kinds::fleet::{Cluster, NodeGroup, Role};
+use wheelhouse_tenant_types::{Cluster as PublicCluster, ClusterState};
 
 use super::charts::{RANGES, charts};
 use super::frame::ClusterPage;
@@ -16,7 +17,7 @@ use super::session::Session;
 use super::{cluster, events, node_groups, rollout, workloads};
 use crate::auth::Caller;
 use crate::cluster_access::reader::ClusterReader;
-use crate::clusters::{ClusterState, PublicCluster, find, usage};
+use crate::clusters::{find, usage};
 use crate::pages::Page;
 use crate::problem::Problem;
 use crate::state::App;

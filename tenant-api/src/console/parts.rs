@@ -5,10 +5,9 @@ use maud::{Markup, html};
 use wheelhouse_meta::field::FieldErrorKind;
 use wheelhouse_meta::uri::escape;
 use wheelhouse_meta::validation::{is_dns1123_label_error, is_dns1123_subdomain_error};
+use wheelhouse_tenant_types::{ClusterState, Credential as PublicCredential};
 
 use super::form::TOKEN_FIELD;
-use crate::clusters::ClusterState;
-use crate::credentials::PublicCredential;
 use crate::problem::Problem;
 
 /// The hidden field of every form.

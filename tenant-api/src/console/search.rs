@@ -8,6 +8,7 @@ use futures::StreamExt;
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::{Grants, Role};
+use wheelhouse_tenant_types::{Cluster as PublicCluster, ClusterState};
 
 use super::inventory::{self, Listing, NODES, PODS, SERVICES, WORKLOADS, contains_words};
 use super::layout::{self, sections, tabs};
@@ -15,7 +16,7 @@ use super::parts::{count, empty};
 use super::session::Session;
 use crate::auth::Caller;
 use crate::cluster_access::reader::ClusterReader;
-use crate::clusters::{self, ClusterState, PublicCluster};
+use crate::clusters;
 use crate::pages::Page;
 use crate::problem::Problem;
 use crate::state::App;

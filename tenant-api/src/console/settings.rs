@@ -5,8 +5,8 @@ use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::json;
-use serde_json::json;
 use wheelhouse_kinds::fleet::Cluster;
+use wheelhouse_tenant_types::Cluster as PublicCluster;
 
 use super::backups::deleted::prospect;
 use super::cluster::pod_cidrs;
@@ -15,7 +15,7 @@ use super::form::Submitted;
 use super::frame::ClusterPage;
 use super::parts::{Field, card, done, field, hidden, replicas, trouble};
 use super::session::Session;
-use crate::clusters::{self, PublicCluster};
+use crate::clusters;
 use crate::problem::Problem;
 
 #[derive(Deserialize)]

@@ -84,7 +84,7 @@ pub async fn page(State(app): State<App>, visit: Visit) -> Response {
 
 pub async fn submit(State(app): State<App>, ConnectInfo(peer): ConnectInfo<SocketAddr>, form: Submitted<Visit, SignUp>) -> Result<Response, Problem> {
     let Submitted { holder: visit, fields, once } = form;
-    let request = tenants::SignUp {
+    let request = wheelhouse_tenant_types::SignUp {
         name: fields.name.clone(),
         email: fields.email.clone(),
         invitation: Some(fields.invitation.clone()).filter(|code| !code.is_empty()),

@@ -15,13 +15,14 @@ use maud::Markup;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use wheelhouse_kinds::fleet::{Cluster, NodeGroup, Role};
+use wheelhouse_tenant_types::ClusterState;
 
 use super::form::token;
 use super::live_nodes::LiveNodes;
 use super::session::Session;
 use super::{backups, cluster, cluster_list, layout, node_groups, nodes};
 use crate::cluster_access::open;
-use crate::clusters::{ClusterState, find, public};
+use crate::clusters::{find, public};
 use crate::problem::Problem;
 use crate::state::App;
 use crate::state::live::{Picture, Viewer, version_of};

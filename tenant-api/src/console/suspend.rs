@@ -4,11 +4,11 @@ use axum::extract::Path;
 use axum::response::Response;
 use maud::{Markup, html};
 use wheelhouse_kinds::fleet::NodeGroup;
+use wheelhouse_tenant_types::Cluster as PublicCluster;
 
 use super::frame::ClusterPage;
 use super::parts::{count, hidden};
 use super::session::Session;
-use crate::clusters::PublicCluster;
 use crate::node_groups;
 use crate::pages::Page;
 use crate::problem::Problem;

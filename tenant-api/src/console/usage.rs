@@ -6,15 +6,16 @@ use maud::{Markup, html};
 use serde_json::Value;
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_kinds::fleet::Role;
+use wheelhouse_tenant_types::{Cluster as PublicCluster, ClusterState, Tenant as PublicTenant};
 
 use super::layout::state;
 use super::parts::{empty, time, titled};
 use super::session::Session;
 use crate::cluster_access::open;
-use crate::clusters::{self, ClusterState, PublicCluster};
+use crate::clusters;
 use crate::pages::Page;
 use crate::problem::Problem;
-use crate::tenants::{self, PublicTenant};
+use crate::tenants;
 
 /// Clusters that are asked what is in them: each costs a connection, and a page is looked at at once.
 const ASKED: usize = 20;

@@ -6,14 +6,13 @@ use axum::extract::{Path, Query};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
-use wheelhouse_tenant_types::{Finding, Severity, UpgradePhase, UpgradeRequest, UpgradeResult, Version, VersionState};
+use wheelhouse_tenant_types::{Cluster as PublicCluster, Finding, Severity, UpgradePhase, UpgradeRequest, UpgradeResult, Version, VersionState};
 
 use super::form::Submitted;
 use super::frame::ClusterPage;
 use super::parts::{Field, data_table, field, hidden, prose, shortened, time, titled, trouble};
 use super::session::Session;
 use super::stream::Fragment;
-use crate::clusters::PublicCluster;
 use crate::clusters::upgrades::{self, Way};
 use crate::idempotency::Idempotency;
 use crate::problem::Problem;

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use wheelhouse_base::fnv;
-use wheelhouse_tenant_types::{IssuedCredential, IssuedCredentials};
+use wheelhouse_tenant_types::{IssuedCredential, IssuedCredentials, Items};
 
-use crate::pages::{Items, Page};
+use crate::pages::Page;
 use crate::problem::Problem;
 
 /// `None` selects everything, in the order of the search. Every page has the failures, because they may hide credentials from it.

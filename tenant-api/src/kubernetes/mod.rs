@@ -31,12 +31,13 @@ use axum::routing::get;
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::{API_VERSION, Role};
 use wheelhouse_meta::uri::escape;
+use wheelhouse_tenant_types::Scope;
 use wheelhouse_tenant_types::parse::{ROLE_KEY_PREFIX, bearer};
 
 use self::status::Failure;
 use self::view::{Format, Kind};
+use crate::auth::Caller;
 use crate::auth::permission::Need;
-use crate::auth::{Caller, Scope};
 use crate::problem::Problem;
 use crate::state::App;
 

@@ -200,7 +200,7 @@ mod tests {
 
     #[test]
     fn a_manifest_can_neither_forge_nor_read_nor_drop_a_record_of_consent() {
-        let key = wheelhouse_tenant_types::consent::ANNOTATION;
+        let key = wheelhouse_tenant_types::consent::RECORD.key;
         let current = json!({"metadata": {"name": "a.b", "annotations": {key: "x".repeat(3 * MAX_METADATA_BYTES)}}, "spec": {}});
         assert_eq!(admit(Kind::NodeGroup, &json!({"metadata": {"annotations": {key: "{}"}}}), &current).unwrap_err().0["code"], 400);
         let view = crate::kubernetes::view::public(Kind::NodeGroup, &current);

@@ -5,10 +5,10 @@ use axum::extract::Query;
 use wheelhouse_client::ListOptions;
 use wheelhouse_kinds::fleet::notification::{NotificationSpec, PLURAL};
 use wheelhouse_kinds::fleet::{self, Grants, Role};
-use wheelhouse_tenant_types::Notification;
+use wheelhouse_tenant_types::{Items, Notification};
 
 use crate::auth::Caller;
-use crate::pages::{Items, Page};
+use crate::pages::Page;
 use crate::problem::Problem;
 
 /// They reveal events of the audit log, which viewers cannot read.

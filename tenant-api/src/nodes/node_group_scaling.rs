@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wheelhouse_kinds::fleet::NodeGroup;
-use wheelhouse_kinds::fleet::annotations::DISCARD_INSTANCES;
+use wheelhouse_kinds::fleet::annotations::{DISCARD_INSTANCES, REMOVE_INSTANCES};
 use wheelhouse_tenant_types::NodeGroupPatch as Settings;
 use wheelhouse_tenant_types::consent::{self, Inventory, Request};
-use wheelhouse_tenant_types::group_volumes::{self, DISCARDS_ANNOTATION, RETAINED_PREFIX};
-use wheelhouse_tenant_types::scaling::{self, DELAY_ANNOTATION, DELAY_SECONDS, ENABLED_ANNOTATION, REMOVALS_ANNOTATION};
+use wheelhouse_tenant_types::group_volumes::{self, RETAINED_PREFIX};
+use wheelhouse_tenant_types::scaling::{self, DELAY_ANNOTATION, DELAY_SECONDS, ENABLED_ANNOTATION};
 
 use crate::problem::Problem;
 
@@ -41,13 +41,13 @@ pub fn update(group: &NodeGroup, request: &Settings) -> Result<Update, Problem> 
     let mut annotations = annotate(group.metadata.annotations.clone().unwrap_or_default(), enabled, request)?;
     let mut desired = group.spec.wanted();
     if let Some(ids) = request.remove_instances.as_ref().filter(|ids| ids.iter().any(|id| id.starts_with(RETAINED_PREFIX))) {
-        annotations.insert(DISCARDS_ANNOTATION.to_owned(), discards_with(group, ids)?);
+        annotations.insert(DISCARD_INSTANCES.key.to_owned(), discards_with(group, ids)?);
     } else if let Some(ids) = &request.remove_instances {
         if request.desired.is_some() {
             return Err(Problem::invalid("desired", "cannot be combined with `removeInstances`, which lowers it"));
         }
         desired -= count_staying(group, ids)?;
-        annotations.insert(REMOVALS_ANNOTATION.to_owned(), scaling::removals_with(group, ids));
+        annotations.insert(REMOVE_INSTANCES.key.to_owned(), scaling::removals_with(group, ids));
     } else if was_enabled || enabled {
         // The caller does not control the current size, so it must not make a new range invalid.
         desired = desired.min(request.max.unwrap_or(group.spec.ceiling())).max(request.min.unwrap_or(group.spec.min));
@@ -90,7 +90,7 @@ fn annotate(mut annotations: Annotations, enabled: bool, request: &Settings) -> 
     Ok(annotations)
 }
 
-/// The value of [`DISCARDS_ANNOTATION`] with the retained machines among `ids`. The others go into the record of consent.
+/// The value of [`DISCARD_INSTANCES`] with the retained machines among `ids`. The others go into the record of consent.
 fn discards_with(group: &NodeGroup, ids: &[String]) -> Result<String, Problem> {
     let (retentions, holders) = (retentions(group), Inventory::of(group).unwrap_or_default().holders);
     let machines = group.status.iter().flat_map(|status| &status.instances);
@@ -170,8 +170,8 @@ mod tests {
     #[test]
     fn removing_a_machine_twice_lowers_the_size_once() {
         let body = request(json!({"removeInstances": ["i-1", "i-2", "i-2"]}));
-        let update = update(&group(&json!({REMOVALS_ANNOTATION: "i-1"})), &body).unwrap();
-        assert_eq!((update.desired, update.annotations[REMOVALS_ANNOTATION].as_str()), (Some(2), "i-1,i-2"));
+        let update = update(&group(&json!({REMOVE_INSTANCES.key: "i-1"})), &body).unwrap();
+        assert_eq!((update.desired, update.annotations[REMOVE_INSTANCES.key].as_str()), (Some(2), "i-1,i-2"));
     }
 
     #[test]
@@ -180,10 +180,10 @@ mod tests {
         let message = group_volumes::retained_message(std::slice::from_ref(&retention), "demo", "pool");
         let condition =
             json!({"type": "MachinesRetained", "status": "True", "reason": "R", "message": message, "lastTransitionTime": "2026-01-01T00:00:00Z"});
-        let mut group = group(&json!({DISCARDS_ANNOTATION: group_volumes::retention("i-6", 0)}));
+        let mut group = group(&json!({DISCARD_INSTANCES.key: group_volumes::retention("i-6", 0)}));
         group.status.as_mut().unwrap().conditions.push(serde_json::from_value(condition).unwrap());
         let remove = |id: &str| update(&group, &request(json!({"removeInstances": [id]})));
-        assert_eq!(remove("retained/i-7").unwrap(), Update { annotations: [(DISCARDS_ANNOTATION.to_owned(), retention)].into(), desired: None });
+        assert_eq!(remove("retained/i-7").unwrap(), Update { annotations: [(DISCARD_INSTANCES.key.to_owned(), retention)].into(), desired: None });
         assert!(remove("i-7").is_err() && remove("retained/i-1").is_err());
     }
 
@@ -192,11 +192,11 @@ mod tests {
         let inventory = json!({"holders": [{"node": "n-1"}, {"node": "n-2"}], "retentions": {"i-7": "i-7 until then"}}).to_string();
         let states = [(1, "Ready"), (2, "NotReady"), (3, "NotReady")];
         let instances = states.map(|(number, state)| json!({"id": format!("i-{number}"), "node": format!("n-{number}"), "state": state}));
-        let metadata = json!({"annotations": {consent::INVENTORY_ANNOTATION: inventory}});
+        let metadata = json!({"annotations": {consent::INVENTORY.key: inventory}});
         let group: NodeGroup = serde_json::from_value(json!({"metadata": metadata, "status": {"instances": instances}})).unwrap();
         let both = request(json!({"removeInstances": ["retained/i-2", "retained/i-7"]}));
         assert_eq!(requests(&group, &both, false).unwrap(), [Request::Discard("i-2")]);
-        assert_eq!(update(&group, &both).unwrap().annotations[DISCARDS_ANNOTATION], "i-7 until then");
+        assert_eq!(update(&group, &both).unwrap().annotations[DISCARD_INSTANCES.key], "i-7 until then");
         let discard = |id: &str| update(&group, &request(json!({"removeInstances": [format!("retained/{id}")]})));
         assert!(discard("i-1").is_err() && discard("i-3").is_err());
     }

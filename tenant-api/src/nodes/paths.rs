@@ -6,7 +6,8 @@ use k8s_openapi::api::core::v1::{ConfigMap, Node};
 use serde::Deserialize;
 use wheelhouse_base::cidr::{self, IpNet};
 use wheelhouse_kinds::fleet::Cluster;
-use wheelhouse_tenant_types::mesh::{MESH_FAULT, Mesh, MeshNode, PEERS_UNREACHABLE, Path, PodEncryption};
+use wheelhouse_kinds::fleet::cluster::settings::PodEncryption;
+use wheelhouse_tenant_types::mesh::{MESH_FAULT, Mesh, MeshNode, PEERS_UNREACHABLE, Path};
 use wheelhouse_tenant_types::{NetworkPaths, NodePaths, PathKind, PathsQuery, PeerPath};
 
 use super::agents;

@@ -7,7 +7,7 @@ terraform {
   required_providers {
     wheelhouse = {
       source  = "wheelhouse/wheelhouse"
-      version = ">= 0.3.0"
+      version = ">= 0.5.0"
     }
   }
 }

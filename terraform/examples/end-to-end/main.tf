@@ -15,7 +15,7 @@ terraform {
     }
     wheelhouse = {
       source  = "wheelhouse/wheelhouse"
-      version = ">= 0.3.0"
+      version = ">= 0.5.0"
     }
   }
 }

@@ -26,7 +26,7 @@ fn main() -> ExitCode {
     }
     let variable = |name: &str| std::env::var(name).ok();
     log::init(variable);
-    wheelhouse_tenant_client::use_proxy_from_environment();
+    wheelhouse_client::use_proxy_from_environment();
     let served = match handshake::invitation(variable) {
         Ok(invitation) => run(&invitation),
         Err(error) => Err(error.into()),

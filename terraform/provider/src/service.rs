@@ -4,8 +4,9 @@ use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 use wheelhouse_base::Backoff;
-use wheelhouse_tenant_client::types::{Cluster, ClusterState};
-use wheelhouse_tenant_client::{ApiError, Reply, duration};
+use wheelhouse_kinds::fleet::cluster::settings::duration;
+use wheelhouse_tenant_client::{ApiError, Reply};
+use wheelhouse_tenant_types::{Cluster, ClusterState};
 
 use crate::framework::validate::invalid;
 use crate::framework::{Context, Diagnostic, Path};

@@ -3,8 +3,9 @@
 //! What the block leaves empty comes from the environment, and what that leaves empty from the command line's saved profile, so that
 //! `provider "wheelhouse" {}` works wherever `wheelhouse` does.
 
-use wheelhouse_tenant_client::types::parse;
+use wheelhouse_base::text::trim;
 use wheelhouse_tenant_client::{Api, Overrides, Profile, resolve};
+use wheelhouse_tenant_types::parse;
 
 use crate::framework::check::Rule;
 use crate::framework::{Attribute, Check, Diagnostic, Path, Schema, Value};
@@ -30,7 +31,7 @@ pub fn schema() -> Schema {
 }
 
 fn url_problem(text: &str) -> Option<String> {
-    let host = parse::trim(text).strip_prefix("https://").map(|rest| rest.trim_end_matches('/')).unwrap_or_default();
+    let host = trim(text).strip_prefix("https://").map(|rest| rest.trim_end_matches('/')).unwrap_or_default();
     let plain = !host.is_empty() && !host.contains(['/', '?', '#', '@', ' ']);
     (!plain).then(|| format!("must be a URL like https://api.example.org:7443, not {text:?}"))
 }
@@ -38,7 +39,7 @@ fn url_problem(text: &str) -> Option<String> {
 /// Says nothing of the text itself: it may be a key with a letter too much.
 fn key_problem(text: &str) -> Option<String> {
     // Looser than `parse::api_key`, so that `terraform validate` accepts a placeholder.
-    let text = parse::trim(text);
+    let text = trim(text);
     let id_and_secret = text.strip_prefix("whk_").or_else(|| text.strip_prefix(parse::ROLE_KEY_PREFIX)).and_then(|rest| rest.split_once('_'));
     let well_formed = id_and_secret.is_some_and(|(id, secret)| !id.is_empty() && !secret.is_empty()) && text.chars().all(|c| c.is_ascii_graphic());
     (!well_formed).then(|| "must have the form whk_<id>_<secret> or whr_<id>_<secret>".to_owned())

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use wheelhouse_access::authn::jwt::{KeySet, Token};
 use wheelhouse_runtime::egress::https_url;
 use wheelhouse_runtime::egress::issuers::Discovery;
-use wheelhouse_tenant_api::oauth::request::{Authorization, Invalid};
+use wheelhouse_tenant_api::credentials::oauth::request::{Authorization, Invalid};
 
 use crate::Target;
 use crate::inputs::soup;

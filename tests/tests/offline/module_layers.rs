@@ -29,7 +29,7 @@ const TENANT_API: Crate = Crate {
             "limits",
             "record",
             "state",
-            "hosts",
+            "old_clients",
             "auth",
             "idempotency",
             "cluster_access",

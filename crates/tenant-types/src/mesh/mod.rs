@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::net::{IpAddr, SocketAddr};
 
 use wheelhouse_base::cidr::IpNet;
-pub use wheelhouse_kinds::fleet::cluster::settings::PodEncryption;
+use wheelhouse_kinds::fleet::cluster::settings::PodEncryption;
 
 pub use self::node::{DEFAULT_PORT, ENDPOINT, KEY, MeshNode, PORT, RELAY, SITE, is_public};
 

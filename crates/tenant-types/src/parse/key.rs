@@ -1,5 +1,7 @@
 //! API keys: `whk_<id>_<43 base64url characters>`. The id starts with the account's id.
 
+use wheelhouse_base::text::trim;
+
 use crate::Scope;
 
 /// Characters of a tenant's id: 50 bits.
@@ -30,7 +32,7 @@ impl Key<'_> {
 
 /// Reads a key from a header, a variable, a file or a form. The error does not quote it.
 pub fn api_key(text: &str) -> Result<Key<'_>, String> {
-    let text = super::trim(text);
+    let text = trim(text);
     let with_prefix = |prefix: &str, scope: Scope| {
         let (id, secret) = text.strip_prefix(prefix)?.split_once('_')?;
         let is_id = id.len() == TENANT_ID_LENGTH + KEY_SUFFIX_LENGTH && is_base32(id);

@@ -6,18 +6,13 @@ mod key;
 mod moment;
 mod policy;
 
+use wheelhouse_base::text::trim;
 use wheelhouse_kinds::fleet::node_group::MAX_GROUP_NAME;
 use wheelhouse_meta::validation::{dns1123_label, dns1123_subdomain};
 
 pub use key::{KEY_SUFFIX_LENGTH, Key, ROLE_KEY_PREFIX, TENANT_ID_LENGTH, api_key, bearer, is_account_id};
 pub use moment::{MOMENT_HELP, moment};
 pub use policy::audit_policy;
-pub use wheelhouse_base::text::trim;
-pub use wheelhouse_kinds::fleet::account_settings::{member_name, provider_name};
-pub use wheelhouse_kinds::fleet::cluster::addresses::address_range;
-pub use wheelhouse_kinds::fleet::cluster::settings::duration;
-pub use wheelhouse_kinds::fleet::cluster::{pod_cidr, service_cidr};
-pub use wheelhouse_kinds::fleet::role::pattern as cluster_pattern;
 
 /// Checks the name of a cluster.
 pub fn cluster_name(text: &str) -> Result<&str, String> {

@@ -5,6 +5,8 @@ use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
 use jiff::{Timestamp, Zoned};
 use wheelhouse_base::Moment;
+use wheelhouse_base::text::trim;
+use wheelhouse_kinds::fleet::cluster::settings::duration;
 
 /// The forms that [`moment`] reads. It is also the error for any other.
 pub const MOMENT_HELP: &str = "TIME is a local time (14:05, 14:05:30, \"yesterday 14:05\", \"2026-12-25 14:05\"), the same followed by UTC, a time in RFC \
@@ -14,7 +16,7 @@ const TIME_FORMATS: [&str; 2] = ["%H:%M", "%H:%M:%S%.f"];
 
 /// Resolves any form of [`MOMENT_HELP`] against `now`. `zone` is the user's time zone, and is called only for a local time.
 pub fn moment(text: &str, now: Timestamp, zone: impl FnOnce() -> Result<TimeZone, String>) -> Result<Moment, String> {
-    let text = super::trim(text);
+    let text = trim(text);
     if let Ok(moment) = text.parse() {
         return Ok(moment);
     }
@@ -24,7 +26,7 @@ pub fn moment(text: &str, now: Timestamp, zone: impl FnOnce() -> Result<TimeZone
     let in_utc = text.strip_suffix(" UTC");
     let zone = || if in_utc.is_some() { Ok(TimeZone::UTC) } else { zone() };
     let text = in_utc.unwrap_or(text);
-    let time = if let Some(age) = super::duration(text.strip_suffix(" ago").unwrap_or(text)) {
+    let time = if let Some(age) = duration(text.strip_suffix(" ago").unwrap_or(text)) {
         now.checked_sub(age).ok().filter(|time| *time >= Timestamp::UNIX_EPOCH).ok_or("the age is too large")?
     } else if let Some(time) = time_of_day(text) {
         last_occurrence(time, &now.to_zoned(zone()?))?

@@ -5,10 +5,10 @@ use std::io::ErrorKind;
 use std::net::IpAddr;
 
 use serde_json::{Value, json};
+use wheelhouse_kinds::fleet::cluster::settings::PodEncryption;
 use wheelhouse_net::program::ProgramError;
 use wheelhouse_net::{Chain, Cidr, Family, Ruleset, Set};
 use wheelhouse_runtime::files;
-use wheelhouse_tenant_types::mesh::PodEncryption;
 
 use crate::BRIDGE;
 use crate::daemon::fabric::{self, Fabric, NodeNetwork, PROTOCOL, TUNNEL};

@@ -32,11 +32,11 @@ use k8s_openapi::api::networking::v1::NetworkPolicy;
 use tokio::sync::{mpsc, watch};
 use wheelhouse_client::informer::{Change, Resource, forward};
 use wheelhouse_client::{Client, ListOptions};
+use wheelhouse_kinds::fleet::cluster::settings::PodEncryption;
 use wheelhouse_net::nft::{LoadedTable, NftError};
 use wheelhouse_net::program::ProgramError;
 use wheelhouse_net::{Cidr, Family, KernelSupport, Recheck};
 use wheelhouse_runtime::{Stop, Tasks};
-use wheelhouse_tenant_types::mesh::PodEncryption;
 
 pub use fabric::{Fabric, NodeNetwork, Routing, plan as plan_fabric};
 pub(crate) use kernel::masquerade;

@@ -7,9 +7,10 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::Node;
 use serde_json::{Value, json};
 use wheelhouse_client::{Client, PatchKind};
+use wheelhouse_kinds::fleet::cluster::settings::PodEncryption;
 use wheelhouse_net::nft::{LoadedTable, NftError};
 use wheelhouse_net::{Family, Feature, KernelSupport};
-use wheelhouse_tenant_types::mesh::{KEY, MeshNode, PodEncryption};
+use wheelhouse_tenant_types::mesh::{KEY, MeshNode};
 
 use super::mesh::{self, Facts, Settings, Tunnel, with_mesh_rules};
 use super::tunnel_guard::with_tunnel_guard;

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use serde_json::json;
-use wheelhouse_tenant_client::types::{SettingsPatch, Tenant};
-use wheelhouse_tenant_client::{Config, resolve};
+use wheelhouse_tenant_client::{Api, Config, Reply, resolve};
+use wheelhouse_tenant_types::{SettingsPatch, Tenant};
 
 use super::cluster::confirm;
 use super::expiry::{self, Ttl};
 use super::login::account::account_of;
 use super::{account_kubeconfig, member};
-use crate::api::{self, Api, Reply};
+use crate::api;
 use crate::args::{Connection, Output};
 use crate::error::CliError;
 use crate::output;
@@ -34,7 +34,7 @@ pub enum Command {
     /// Show what the account used in a month, in hours by cluster.
     Usage(super::monthly_usage::Options),
     /// Search or follow the account's audit log: the calls to the API and the console.
-    #[command(after_help = crate::moment::HELP)]
+    #[command(after_help = wheelhouse_tenant_types::parse::MOMENT_HELP)]
     Audit(Box<super::audit::OfAccount>),
     /// Delete the account with all its clusters and node groups.
     Delete {

@@ -4,10 +4,9 @@ use std::path::PathBuf;
 
 use serde_json::json;
 use wheelhouse_pki::{Credential, Kubeconfig};
-use wheelhouse_tenant_client::Profile;
-use wheelhouse_tenant_client::types::{ApiKeyRequest, Scope};
+use wheelhouse_tenant_client::{Api, Profile};
+use wheelhouse_tenant_types::{ApiKeyRequest, Scope};
 
-use crate::api::Api;
 use crate::args::Output;
 use crate::error::CliError;
 use crate::kubeconfig;

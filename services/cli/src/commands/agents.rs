@@ -2,10 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use wheelhouse_tenant_client::ApiError;
-use wheelhouse_tenant_client::types::{AgentState, AgentUpgradeRequest, Agents, NodeAgent, UpgradePhase};
+use wheelhouse_tenant_client::{Api, ApiError, Reply};
+use wheelhouse_tenant_types::{AgentState, AgentUpgradeRequest, Agents, NodeAgent, UpgradePhase};
 
-use crate::api::{Api, Reply};
 use crate::args::Output;
 use crate::error::CliError;
 use crate::output::{self, Progress};

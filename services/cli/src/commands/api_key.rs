@@ -1,9 +1,10 @@
 //! `wheelhouse api-key …`
 
 use serde_json::json;
-use wheelhouse_tenant_client::types::{self, ApiKeyRequest, Scope};
+use wheelhouse_tenant_client::Reply;
+use wheelhouse_tenant_types::{self as types, ApiKeyRequest, Scope};
 
-use crate::api::{self, Reply};
+use crate::api;
 use crate::args::{ApiKey, Connection, Output};
 use crate::error::CliError;
 use crate::output::{self, since};

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use clap::builder::NonEmptyStringValueParser;
 use serde_json::Value;
-use wheelhouse_tenant_client::types::{AuditEvent, AuditPage, AuditQuery, Moment};
+use wheelhouse_base::Moment;
+use wheelhouse_tenant_client::Api;
+use wheelhouse_tenant_types::{AuditEvent, AuditPage, AuditQuery};
 
-use crate::api::Api;
 use crate::args::Output;
 use crate::error::CliError;
 use crate::moment;

@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 
 use wheelhouse_client::yaml;
-use wheelhouse_tenant_client::types::{AuditPolicyRequest, parse};
+use wheelhouse_tenant_client::Api;
+use wheelhouse_tenant_types::{AuditPolicyRequest, parse};
 
 use super::provider::read_file;
-use crate::api::Api;
 use crate::args::Output;
 use crate::error::CliError;
 use crate::output;

@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 
 use tokio::net::TcpListener;
 use wheelhouse_node_groups::externalgrpc;
+use wheelhouse_tenant_client::Api;
 
-use crate::api::Api;
 use crate::error::CliError;
 use crate::output;
 

@@ -9,12 +9,14 @@ mod restore;
 mod stream;
 mod volumes;
 
-use wheelhouse_tenant_client::types::{Cluster, ClusterPatch, Moment, ObjectName, RestorePhase, Span};
+use wheelhouse_base::{Moment, Span};
+use wheelhouse_kinds::fleet::cluster::backup::RestorePhase;
+use wheelhouse_tenant_client::{Api, Reply};
+use wheelhouse_tenant_types::{Cluster, ClusterPatch, ObjectName};
 
 use self::args::Command;
 pub use self::restore::{activity, load_advice};
 use super::cluster::show;
-use crate::api::{Api, Reply};
 use crate::args::{ClusterName, Output};
 use crate::error::CliError;
 use crate::moment::{describe, describe_point};

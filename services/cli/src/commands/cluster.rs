@@ -6,13 +6,16 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use wheelhouse_base::ClusterId;
-use wheelhouse_tenant_client::resolve;
-use wheelhouse_tenant_client::types::{
-    self, CloneSource, ClusterPatch, ClusterRequest, ClusterState, Condition, Credential, CredentialRequest, NetworkRequest, NewKubeconfig,
-    RestorePhase, parse,
+use wheelhouse_base::text::trim;
+use wheelhouse_kinds::fleet;
+use wheelhouse_kinds::fleet::cluster::backup::RestorePhase;
+use wheelhouse_tenant_client::{Api, Reply, resolve};
+use wheelhouse_tenant_types::{
+    self as types, CloneSource, ClusterPatch, ClusterRequest, ClusterState, Condition, Credential, CredentialRequest, NetworkRequest, NewKubeconfig,
+    parse,
 };
 
-use crate::api::{self, Api, Reply};
+use crate::api;
 use crate::args::{Cluster, ClusterName, Connection, Output};
 use crate::commands::{backup, cluster_access, etcd, events, expiry, token, upgrade};
 use crate::error::CliError;
@@ -57,8 +60,8 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
         Cluster::Agents(ClusterName { name }) => super::agents::show(&api, output, &name).await?,
         Cluster::Settings(options) => super::cluster_settings::run(&api, output, options).await?,
         Cluster::Create { name, replicas, version, from, pod_cidr, service_cidr, dns, dual_stack, allow, deletion_protection, ttl, set, wait } => {
-            let pod_cidr: Vec<String> = pod_cidr.iter().map(|text| range("--pod-cidr", text, parse::pod_cidr)).collect::<Result<_, _>>()?;
-            let service_cidr = service_cidr.map(|text| range("--service-cidr", &text, parse::service_cidr)).transpose()?;
+            let pod_cidr: Vec<String> = pod_cidr.iter().map(|text| range("--pod-cidr", text, fleet::cluster::pod_cidr)).collect::<Result<_, _>>()?;
+            let service_cidr = service_cidr.map(|text| range("--service-cidr", &text, fleet::cluster::service_cidr)).transpose()?;
             let network = NetworkRequest { pod_cidr: pod_cidr.first().cloned(), service_cidr, dns };
             let mut settings = super::cluster_settings::combined(set, Vec::new())?;
             if dual_stack {
@@ -230,7 +233,7 @@ pub async fn discard(api: &Api, name: &str, issued: &NewKubeconfig) {
 
 /// The value of a flag for a CIDR. An empty one selects the default.
 fn range(flag: &str, text: &str, check: fn(&str) -> Result<&str, String>) -> Result<String, CliError> {
-    match parse::trim(text) {
+    match trim(text) {
         "" => Ok(String::new()),
         text => check(text).map(str::to_owned).map_err(|rule| CliError::Failed(format!("{flag}: {text:?} {rule}"))),
     }

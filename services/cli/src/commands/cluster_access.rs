@@ -1,8 +1,10 @@
 //! `wheelhouse cluster issuer` and `wheelhouse cluster allow`: whom a cluster's pods can prove themselves to, and who may connect to it.
 
-use wheelhouse_tenant_client::types::{Cluster, ClusterPatch, parse};
+use wheelhouse_base::text::trim;
+use wheelhouse_kinds::fleet::cluster::addresses::address_range;
+use wheelhouse_tenant_client::Api;
+use wheelhouse_tenant_types::{Cluster, ClusterPatch};
 
-use crate::api::Api;
 use crate::args::Output;
 use crate::error::CliError;
 use crate::output;
@@ -84,7 +86,7 @@ pub fn summary(cluster: &Cluster) -> String {
 }
 
 fn address(text: &str) -> Result<String, String> {
-    parse::address_range(parse::trim(text)).map(str::to_owned)
+    address_range(trim(text)).map(str::to_owned)
 }
 
 #[cfg(test)]

@@ -1,9 +1,10 @@
 //! `wheelhouse cluster settings`
 
 use serde_json::Value;
-use wheelhouse_tenant_client::types::{Setting, SettingValues};
+use wheelhouse_kinds::fleet::cluster::settings::Setting;
+use wheelhouse_tenant_client::{Api, Reply};
+use wheelhouse_tenant_types::SettingValues;
 
-use crate::api::{Api, Reply};
 use crate::args::Output;
 use crate::error::CliError;
 use crate::output;

@@ -3,10 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use serde_json::json;
-use wheelhouse_tenant_client::types::{Destination, DestinationRequest};
+use wheelhouse_tenant_client::Reply;
+use wheelhouse_tenant_types::{Destination, DestinationRequest};
 
 use super::provider::{read_file, suggest_replace};
-use crate::api::{self, Reply};
+use crate::api;
 use crate::args::{Connection, Output};
 use crate::error::CliError;
 use crate::output;

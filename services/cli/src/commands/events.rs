@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use serde_json::Value;
 use wheelhouse_client::{ClientError, ListOptions, kubeconfig};
+use wheelhouse_tenant_client::Api;
 
 use super::token::kubeconfig::temporary;
-use crate::api::Api;
 use crate::args::Output;
 use crate::error::CliError;
 use crate::output::{self, since, text};

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use wheelhouse_kinds::fleet::cluster::settings::SettingType;
 use wheelhouse_kinds::fleet::cluster::settings::table::EXPIRES_AT;
+use wheelhouse_kinds::fleet::cluster::settings::{Setting, SettingType};
 use wheelhouse_kinds::fleet::cluster::unattended::TIME_TO_LIVE;
-use wheelhouse_tenant_client::types::{Cluster, ClusterRequest, ExtendRequest, Setting, SettingValues};
+use wheelhouse_tenant_client::Api;
+use wheelhouse_tenant_types::{Cluster, ClusterRequest, ExtendRequest, SettingValues};
 
-use crate::api::Api;
 use crate::args::Output;
 use crate::error::CliError;
 use crate::output;

@@ -4,7 +4,8 @@
 //! rules and groups use numeric IDs, which also do not depend on the form of a job's subject.
 
 use serde_json::json;
-use wheelhouse_tenant_client::types::{ClaimValidationRule, IdentityProviderRequest};
+use wheelhouse_kinds::fleet::account_settings::ClaimValidationRule;
+use wheelhouse_tenant_types::IdentityProviderRequest;
 
 /// A CI system's public issuer, and the names of its claims.
 pub struct JobIssuer {

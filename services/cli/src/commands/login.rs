@@ -8,12 +8,11 @@ pub mod job;
 use std::io::IsTerminal;
 
 use serde_json::json;
-use wheelhouse_tenant_client::types::parse::trim;
-use wheelhouse_tenant_client::{Config, Overrides};
+use wheelhouse_base::text::trim;
+use wheelhouse_tenant_client::{Api, Config, Overrides};
 
 use super::cluster::confirm;
 use super::provider::read_input;
-use crate::api::Api;
 use crate::args::{Connection, Output};
 use crate::error::CliError;
 use crate::{output, profiles};

@@ -1,9 +1,10 @@
 //! `wheelhouse cluster maintenance`
 
 use jiff::Timestamp;
-use wheelhouse_tenant_client::types::{Maintenance, MaintenanceRun, MaintenanceTask, Setting};
+use wheelhouse_kinds::fleet::cluster::settings::Setting;
+use wheelhouse_tenant_client::Api;
+use wheelhouse_tenant_types::{Maintenance, MaintenanceRun, MaintenanceTask};
 
-use crate::api::Api;
 use crate::args::Output;
 use crate::error::CliError;
 use crate::output;

@@ -3,9 +3,11 @@
 use clap::ArgGroup;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use serde_json::json;
-use wheelhouse_tenant_client::types::{Grant, IssuedCredential, IssuedCredentials, Member, MemberRequest, Role};
+use wheelhouse_kinds::fleet::Role;
+use wheelhouse_tenant_client::{Api, Reply};
+use wheelhouse_tenant_types::{Grant, IssuedCredential, IssuedCredentials, Member, MemberRequest};
 
-use crate::api::{self, Api, Reply};
+use crate::api;
 use crate::args::{Connection, Output};
 use crate::error::CliError;
 use crate::output::{self, quoted};

@@ -4,8 +4,8 @@
 //! send query parameters. So these monitors are off, and three others scrape the Service `kubernetes` under the job names that the rules expect.
 
 use serde_json::{Value, json};
+use wheelhouse_tenant_client::Api;
 
-use crate::api::Api;
 use crate::args::Output;
 use crate::error::CliError;
 use crate::output;

@@ -4,11 +4,11 @@ use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_kinds::fleet::meter::{MONTH_LABEL, MeterSpec, PLURAL};
 use wheelhouse_kinds::fleet::{GROUP, Meter, SYSTEM_NAMESPACE, Tenant, VERSION};
-use wheelhouse_tenant_client::types::{MeteredCluster, MonthQuery, MonthlyUsage};
+use wheelhouse_tenant_client::Api;
+use wheelhouse_tenant_types::{MeteredCluster, MonthQuery, MonthlyUsage};
 
 use super::host::refused;
 use super::{account, tenant};
-use crate::api::Api;
 use crate::args::{Command, Output};
 use crate::error::CliError;
 use crate::output;

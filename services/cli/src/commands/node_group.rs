@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use serde_json::json;
-use wheelhouse_tenant_client::ApiError;
-use wheelhouse_tenant_client::types::group_volumes::{self, HOLDS_VOLUMES, MACHINES_RETAINED, RETAINED_PREFIX};
-use wheelhouse_tenant_client::types::offer::Offer;
-use wheelhouse_tenant_client::types::{self, Instance, NodeGroupPatch, NodeGroupRequest, NodeGroupState, Taint, consent};
+use wheelhouse_tenant_client::{Api, ApiError, Reply};
+use wheelhouse_tenant_types::group_volumes::{self, HOLDS_VOLUMES, MACHINES_RETAINED, RETAINED_PREFIX};
+use wheelhouse_tenant_types::offer::Offer;
+use wheelhouse_tenant_types::{self as types, Instance, NodeGroupPatch, NodeGroupRequest, NodeGroupState, Taint, consent};
 
 use super::cluster::{conditions, confirm};
-use crate::api::{self, Api, Reply};
+use crate::api;
 use crate::args::{Connection, Machine, NodeGroup, Output};
 use crate::error::CliError;
 use crate::output::{self, Progress, printable_lines, since};

@@ -1,7 +1,7 @@
 //! `wheelhouse node-token …`
 
 use serde_json::json;
-use wheelhouse_tenant_client::types::{JoinScript, NodeTokenRequest};
+use wheelhouse_tenant_types::{JoinScript, NodeTokenRequest};
 
 use super::cluster::CREDENTIAL_COLUMNS;
 use crate::api;

@@ -1,8 +1,9 @@
 //! `wheelhouse notification …`
 
-use wheelhouse_tenant_client::types::Notification;
+use wheelhouse_tenant_client::Reply;
+use wheelhouse_tenant_types::Notification;
 
-use crate::api::{self, Reply};
+use crate::api;
 use crate::args::{Connection, Output};
 use crate::error::CliError;
 use crate::output;

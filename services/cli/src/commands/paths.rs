@@ -1,8 +1,8 @@
 //! `wheelhouse cluster paths`
 
-use wheelhouse_tenant_client::types::{NodePaths, PeerPath};
+use wheelhouse_tenant_client::Api;
+use wheelhouse_tenant_types::{NodePaths, PeerPath};
 
-use crate::api::Api;
 use crate::args::Output;
 use crate::error::CliError;
 use crate::output;

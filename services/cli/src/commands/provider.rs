@@ -7,14 +7,15 @@ use clap::ArgGroup;
 use clap::builder::PossibleValuesParser;
 use serde_json::json;
 use wheelhouse_base::phrases::ALREADY_EXISTS;
+use wheelhouse_base::text::trim;
 use wheelhouse_base::{document, text};
 use wheelhouse_runtime::files::read_text;
-use wheelhouse_tenant_client::types::parse::trim;
-use wheelhouse_tenant_client::types::{IdentityProvider, IdentityProviderRequest, Preset};
+use wheelhouse_tenant_client::{Api, Reply};
+use wheelhouse_tenant_types::{IdentityProvider, IdentityProviderRequest, Preset};
 
 use super::job_issuers::{GITHUB, GITLAB};
 use super::member::describe;
-use crate::api::{self, Api, Reply};
+use crate::api;
 use crate::args::{Connection, Output};
 use crate::error::CliError;
 use crate::output;

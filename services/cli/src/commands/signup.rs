@@ -1,10 +1,9 @@
 //! `wheelhouse signup`
 
 use wheelhouse_tenant_api::draw::Draw;
-use wheelhouse_tenant_client::types::{NewTenant, SignUp};
-use wheelhouse_tenant_client::{ApiError, Config, Overrides};
+use wheelhouse_tenant_client::{Api, ApiError, Config, Overrides, Reply};
+use wheelhouse_tenant_types::{NewTenant, SignUp};
 
-use crate::api::{Api, Reply};
 use crate::args::{Connection, Output, Signup};
 use crate::error::CliError;
 use crate::{output, profiles};

@@ -22,9 +22,8 @@ mod resume;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use wheelhouse_tenant_client::{Config, Profile};
+use wheelhouse_tenant_client::{Api, Config, Profile};
 
-use crate::api::Api;
 use crate::error::CliError;
 use crate::{output, profiles, retry};
 

@@ -8,11 +8,10 @@ mod rewrite;
 use std::time::{Duration, Instant};
 
 use wheelhouse_tenant_api::draw::Draw;
-use wheelhouse_tenant_client::ApiError;
-use wheelhouse_tenant_client::types::{Cluster, Finding, Severity, UpgradePhase, UpgradeRequest, UpgradeResult, VersionState, parse};
+use wheelhouse_tenant_client::{Api, ApiError, Reply};
+use wheelhouse_tenant_types::{Cluster, Finding, Severity, UpgradePhase, UpgradeRequest, UpgradeResult, VersionState, parse};
 
 use super::cluster::confirm;
-use crate::api::{Api, Reply};
 use crate::args::{Output, duration};
 use crate::error::CliError;
 use crate::output::{self, Progress, printable_lines};

@@ -37,7 +37,7 @@ pub(super) fn decide(view: &View, key: &Key, now: Timestamp, due: &mut Option<Du
     let groups = groups_of(view, &cluster).into_iter().map(|group| {
         let mut group = (*group).clone();
         consent::record(&mut group, Request::Expiry);
-        let patch = json!({"metadata": {"uid": group.uid(), "annotations": {consent::ANNOTATION: group.annotation(consent::ANNOTATION)}}});
+        let patch = json!({"metadata": {"uid": group.uid(), "annotations": {consent::RECORD.key: group.annotation(consent::RECORD.key)}}});
         (group.name().to_owned(), patch)
     });
     let act = Act { setting: EXPIRES_AT.setting, message: format!("the time to live ended at {}", rfc3339(expires)) };

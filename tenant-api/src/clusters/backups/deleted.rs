@@ -14,14 +14,13 @@ use wheelhouse_client::{Api, ListOptions};
 use wheelhouse_kinds::fleet::cluster::backup::{DELETED_LABEL, DeletedCluster, Origin, OriginKind};
 use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
 use wheelhouse_kinds::fleet::{Cluster, Role, annotations};
-pub use wheelhouse_tenant_types::DeletedCluster as PublicDeleted;
-use wheelhouse_tenant_types::{DeletedClusters, UndeleteRequest};
+use wheelhouse_tenant_types::{DeletedCluster as PublicDeleted, DeletedClusters, Items, UndeleteRequest};
 
 use super::{claim, require_on_both};
 use crate::auth::Caller;
 use crate::clusters::{self, Accepted, public};
 use crate::idempotency::{Idempotency, reused};
-use crate::pages::{Items, OptionalPage, Page, Sent};
+use crate::pages::{OptionalPage, Page, Sent};
 use crate::problem::Problem;
 use crate::state::App;
 

@@ -10,8 +10,7 @@ use serde_json::json;
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_meta::uri::escape;
-pub use wheelhouse_tenant_types::{Backup as BackupStatus, RestoreObjectsRequest as RestoreObjects};
-use wheelhouse_tenant_types::{Change, UndoRequest};
+use wheelhouse_tenant_types::{Backup, Change, RestoreObjectsRequest, UndoRequest};
 
 use super::past_moment;
 use super::relay::{self, Relayed};
@@ -30,13 +29,13 @@ const BASE: &str = "/wheelhouse/backup";
 type Parameters = Vec<(String, String)>;
 
 /// Fails with 409 unless the cluster is ready.
-pub async fn status(app: &App, caller: &Caller, cluster: &Cluster) -> Result<BackupStatus, Problem> {
+pub async fn status(app: &App, caller: &Caller, cluster: &Cluster) -> Result<Backup, Problem> {
     require_ready(cluster)?;
     ClusterReader::as_service(app, caller, cluster, &bundle(app, cluster).await?)?.json(BASE, "application/json").await
 }
 
 /// `GET /v1/clusters/{name}/backup`
-pub async fn get(OnCluster(app, caller, cluster): OnCluster) -> Result<Json<BackupStatus>, Problem> {
+pub async fn get(OnCluster(app, caller, cluster): OnCluster) -> Result<Json<Backup>, Problem> {
     status(&app, &caller, &cluster).await.map(Json)
 }
 
@@ -62,15 +61,15 @@ pub(crate) async fn changes_since(app: &App, caller: &Caller, cluster: &Cluster,
     Ok(relay::send(app, caller, cluster, Method::GET, &path, Bytes::new()).await?.json::<Diff>().await?.changes)
 }
 
-pub async fn put_back(app: &App, caller: &Caller, cluster: &Cluster, request: RestoreObjects) -> Result<Relayed, Problem> {
-    let request = RestoreObjects { at: past_moment("at", &request.at, app.clock.now())?.to_string(), ..request };
+pub async fn put_back(app: &App, caller: &Caller, cluster: &Cluster, request: RestoreObjectsRequest) -> Result<Relayed, Problem> {
+    let request = RestoreObjectsRequest { at: past_moment("at", &request.at, app.clock.now())?.to_string(), ..request };
     record::describe(format!("restore of objects to {}", request.at));
     record::dry_run(request.dry_run);
     relay::send(app, caller, cluster, Method::POST, &format!("{BASE}/restore"), json!(request).to_string().into()).await
 }
 
 /// `POST /v1/clusters/{name}/backup/restore-objects`
-pub async fn restore_objects(OnCluster(app, caller, cluster): OnCluster, sent: Sent<RestoreObjects>) -> Result<Relayed, Problem> {
+pub async fn restore_objects(OnCluster(app, caller, cluster): OnCluster, sent: Sent<RestoreObjectsRequest>) -> Result<Relayed, Problem> {
     put_back(&app, &caller, &cluster, sent.read()?).await
 }
 

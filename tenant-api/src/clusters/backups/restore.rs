@@ -10,11 +10,11 @@ use wheelhouse_base::Moment;
 use wheelhouse_client::PatchKind;
 use wheelhouse_kinds::fleet::cluster::backup::{Restore, RestorePhase};
 use wheelhouse_kinds::fleet::{Cluster, annotations, conditions};
-use wheelhouse_tenant_types::RestoreRequest;
+use wheelhouse_tenant_types::{Restore as PublicRestore, RestoreRequest};
 
 use super::{has_archived_condition, past_moment, require_archive, require_not_deleting};
 use crate::auth::Caller;
-use crate::clusters::{Accepted, OnCluster, PublicRestore, WRITE_ATTEMPTS, find, order_patch, public, ready_replicas};
+use crate::clusters::{Accepted, OnCluster, WRITE_ATTEMPTS, find, order_patch, public, ready_replicas};
 use crate::idempotency::{Idempotency, reused};
 use crate::pages::Sent;
 use crate::problem::Problem;

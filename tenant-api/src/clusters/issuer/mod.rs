@@ -14,7 +14,6 @@ use wheelhouse_kinds::fleet::annotations::ROTATE_ISSUER_KEY;
 
 use crate::auth::Caller;
 use crate::clusters::{Accepted, find, public};
-pub use crate::config::issuer::IssuerFlags;
 use crate::config::issuer::origin;
 use crate::problem::Problem;
 use crate::state::App;

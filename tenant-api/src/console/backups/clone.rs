@@ -4,12 +4,12 @@ use axum::extract::Path;
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
-use wheelhouse_tenant_types::{CloneSource, ClusterRequest};
+use wheelhouse_tenant_types::{CloneSource, Cluster as PublicCluster, ClusterRequest};
 
 use super::form_page;
 use super::moment::{Choice, Picker};
+use crate::clusters;
 use crate::clusters::backups::clone;
-use crate::clusters::{self, PublicCluster};
 use crate::console::form::Submitted;
 use crate::console::frame::ClusterPage;
 use crate::console::named_settings::{self, Typed};

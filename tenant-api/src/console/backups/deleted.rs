@@ -6,15 +6,14 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::cluster::backup::UNDELETE_WINDOW;
 use wheelhouse_kinds::fleet::{Grants, Role};
-use wheelhouse_tenant_types::PageQuery;
+use wheelhouse_tenant_types::{Cluster as PublicCluster, DeletedCluster as PublicDeleted, Items, PageQuery};
 
 use super::archived;
-use crate::clusters::PublicCluster;
-use crate::clusters::backups::deleted::{self, PublicDeleted};
+use crate::clusters::backups::deleted;
 use crate::console::form::Submitted;
 use crate::console::parts::{ACTIONS, Field, data_table, empty, field, hidden, more, time, trouble, unread};
 use crate::console::session::Session;
-use crate::pages::{Items, Page};
+use crate::pages::Page;
 use crate::problem::Problem;
 
 const LIST: &str = "/deleted-clusters";

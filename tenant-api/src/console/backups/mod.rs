@@ -17,7 +17,7 @@ use wheelhouse_base::{Point, Revision};
 use wheelhouse_kinds::fleet::cluster::backup::RestorePhase;
 use wheelhouse_kinds::fleet::{Role, conditions};
 use wheelhouse_kinds::time::micro_time;
-use wheelhouse_tenant_types::VolumeBackups;
+use wheelhouse_tenant_types::{Backup, Cluster as PublicCluster, VolumeBackups};
 
 use self::moment::Picker;
 use super::cluster_list::Done;
@@ -25,8 +25,7 @@ use super::frame::ClusterPage;
 use super::parts::{data_table, done, empty, exact_time, prose, shortened, titled, unread_in};
 use super::session::Session;
 use super::stream::Fragment;
-use crate::clusters::PublicCluster;
-use crate::clusters::backups::past::{self, BackupStatus};
+use crate::clusters::backups::past;
 use crate::problem::Problem;
 
 /// The forms: path, title, and what it does.
@@ -54,7 +53,7 @@ async fn form_page<F>(page: &ClusterPage<'_>, form: Form<F>, fields: &F, problem
 }
 
 /// Only an admin has a `token`, and gets the forms.
-fn view(cluster: &PublicCluster, status: &Result<BackupStatus, Problem>, copies: &Result<VolumeBackups, Problem>, token: Option<&str>) -> Markup {
+fn view(cluster: &PublicCluster, status: &Result<Backup, Problem>, copies: &Result<VolumeBackups, Problem>, token: Option<&str>) -> Markup {
     if status.as_ref().is_ok_and(|status| !status.enabled) {
         return empty("No backups", html! { p { "This service has no archive. Ask the operator to set one up." } });
     }
@@ -87,7 +86,7 @@ pub fn archived(cluster: &PublicCluster) -> Option<&Condition> {
     conditions::find(&cluster.conditions, conditions::ARCHIVED)
 }
 
-fn archive(cluster: &PublicCluster, status: Option<&BackupStatus>) -> Markup {
+fn archive(cluster: &PublicCluster, status: Option<&Backup>) -> Markup {
     html! {
         dl.facts {
             dt { "Archived" }
@@ -107,7 +106,7 @@ fn archive(cluster: &PublicCluster, status: Option<&BackupStatus>) -> Markup {
     }
 }
 
-fn periods(status: &BackupStatus) -> Markup {
+fn periods(status: &Backup) -> Markup {
     if status.spans.is_empty() {
         return empty("Nothing archived yet", html! { p { "The first upload follows within seconds of the cluster's start." } });
     }
@@ -155,14 +154,14 @@ fn progress(cluster: &PublicCluster) -> Markup {
 #[cfg(test)]
 mod tests {
     use wheelhouse_base::{Span, Timestamp};
+    use wheelhouse_tenant_types::Restore as PublicRestore;
 
     use super::*;
-    use crate::clusters::PublicRestore;
 
     #[test]
     fn periods_are_shown_in_whole_seconds_with_their_revisions() {
         let [from, to] = [(2, 1_342_913), (7, 9_700_000)].map(|(revision, micros)| Point { revision, time: Timestamp::from_micros(micros) });
-        let page = periods(&BackupStatus { spans: vec![Span { from, to }], ..BackupStatus::default() }).into_string();
+        let page = periods(&Backup { spans: vec![Span { from, to }], ..Backup::default() }).into_string();
         assert!(page.contains("00:00:02 UTC") && page.contains("00:00:09 UTC") && page.contains("revision 7") && !page.contains("342913"), "{page}");
     }
 
@@ -181,7 +180,7 @@ mod tests {
 
     #[test]
     fn service_without_an_archive_offers_no_restore() {
-        let page = view(&PublicCluster::default(), &Ok(BackupStatus::default()), &Ok(VolumeBackups::default()), Some("t")).into_string();
+        let page = view(&PublicCluster::default(), &Ok(Backup::default()), &Ok(VolumeBackups::default()), Some("t")).into_string();
         assert!(page.contains("no archive") && !page.contains("href"), "{page}");
     }
 }

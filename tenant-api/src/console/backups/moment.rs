@@ -6,6 +6,7 @@
 use jiff::tz::TimeZone;
 use maud::{Markup, html};
 use serde::Deserialize;
+use wheelhouse_base::text::trim;
 use wheelhouse_base::{Moment, Span, Timestamp};
 use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_kinds::time::micro_time;
@@ -33,7 +34,7 @@ pub struct Choice {
 impl Choice {
     /// The moment that was picked, or `typed` into `field`. `None` if there is neither.
     pub fn optional(&self, field: &str, typed: &str, now: Timestamp) -> Result<Option<Moment>, Problem> {
-        let value = match (parse::trim(&self.picked), parse::trim(typed)) {
+        let value = match (trim(&self.picked), trim(typed)) {
             ("", "") => return Ok(None),
             (value, "") | ("", value) => value,
             _ => return Err(Problem::invalid(field, "must be empty if you pick a date and time")),

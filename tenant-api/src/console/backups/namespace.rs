@@ -8,13 +8,12 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_base::Point;
 use wheelhouse_kinds::fleet::Cluster;
-use wheelhouse_tenant_types::RestoreVolumesRequest;
+use wheelhouse_tenant_types::{Cluster as PublicCluster, RestoreObjectsRequest, RestoreVolumesRequest};
 
 use super::moment::{Choice, Picker};
 use super::{form_page, point};
 use crate::auth::Caller;
-use crate::clusters::PublicCluster;
-use crate::clusters::backups::past::{RestoreObjects, changes_since, put_back};
+use crate::clusters::backups::past::{changes_since, put_back};
 use crate::clusters::backups::volumes;
 use crate::console::form::Submitted;
 use crate::console::frame::ClusterPage;
@@ -92,7 +91,7 @@ async fn run(app: &App, caller: &Caller, cluster: &Cluster, fields: &Fields) -> 
         return Err(Problem::invalid("claim", "must be the name of one claim, without its namespace"));
     }
     let kinds = Vec::from_iter((!claim.is_empty()).then(|| format!("pvc/{claim}")));
-    let request = RestoreObjects { at, namespace: Some(namespace.to_owned()), kinds, replace: fields.replace, dry_run: !fields.apply };
+    let request = RestoreObjectsRequest { at, namespace: Some(namespace.to_owned()), kinds, replace: fields.replace, dry_run: !fields.apply };
     let relayed = if fields.volumes {
         volumes::put_back(app, caller, cluster, RestoreVolumesRequest::new(request, Some(fields.copy.clone()).filter(|copy| !copy.is_empty()))).await
     } else {

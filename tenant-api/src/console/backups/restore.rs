@@ -7,10 +7,10 @@ use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::Cluster;
+use wheelhouse_tenant_types::Cluster as PublicCluster;
 
 use super::form_page;
 use super::moment::{Choice, Picker};
-use crate::clusters::PublicCluster;
 use crate::clusters::backups::restore;
 use crate::console::form::Submitted;
 use crate::console::frame::ClusterPage;

@@ -5,10 +5,10 @@ use axum::response::{Redirect, Response};
 use maud::{Markup, html};
 use wheelhouse_meta::duration::human_duration;
 use wheelhouse_meta::uri::escape;
-use wheelhouse_tenant_types::{ClaimBackup, ClaimQuery, CopyVolumesRequest, VolumeBackups, VolumeCopy};
+use wheelhouse_tenant_types::{ClaimBackup, ClaimQuery, Cluster as PublicCluster, CopyVolumesRequest, VolumeBackups, VolumeCopy};
 
 use crate::clusters::backups::volumes;
-use crate::clusters::{PublicCluster, find};
+use crate::clusters::find;
 use crate::console::form::Submitted;
 use crate::console::frame::ClusterPage;
 use crate::console::parts::{Field, choice, data_table, empty, field, hidden, prose, shortened, time, trouble, unread_in};

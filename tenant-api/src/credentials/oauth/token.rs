@@ -11,13 +11,14 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use wheelhouse_access::authn::jwt::{self, Purpose};
 use wheelhouse_tenant_types::oauth::{self as wire, AUTHORIZATION_CODE, CLIENT_ID, ID_TOKEN, TOKEN_EXCHANGE, Token, TokenRequest};
+use wheelhouse_tenant_types::parse::TENANT_ID_LENGTH;
 
 use super::request::{NO_SCOPES, is_verifier};
 use super::{Code, Error};
 use crate::accounts::oidc;
 use crate::accounts::oidc::sealed::Sealed;
 use crate::api_keys;
-use crate::auth::{Caller, NewKey, TENANT_ID_LENGTH};
+use crate::auth::{Caller, NewKey};
 use crate::credentials::logins::{Login, MadeLogin, log_in};
 use crate::draw::Draw;
 use crate::problem::Problem;

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use wheelhouse_base::rfc3339;
+use wheelhouse_base::text::trim;
 use wheelhouse_kinds::fleet::destinations::{Destination as Stored, Format, Otlp, S3, Secrets, Topic, Webhook};
 use wheelhouse_runtime::egress::https_url;
-use wheelhouse_tenant_types::parse::trim;
 use wheelhouse_tenant_types::{Destination, DestinationRequest, OtlpTarget, S3Target, WebhookTarget};
 
 use crate::problem::Problem;

@@ -14,13 +14,13 @@ use axum::http::StatusCode;
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::fleet::Destinations;
 use wheelhouse_kinds::fleet::destinations::{Destination as Stored, DestinationsSpec, MAX_DESTINATIONS, MAX_ENTRIES, NAME, PLURAL};
-use wheelhouse_tenant_types::{Destination, DestinationRequest, DestinationTest};
+use wheelhouse_tenant_types::{Destination, DestinationRequest, DestinationTest, Items};
 
 use self::convert::public;
 use crate::accounts::identity_providers::Mode;
 use crate::auth::Caller;
 use crate::draw::{Draw, random_bytes};
-use crate::pages::{Items, Page, Sent};
+use crate::pages::{Page, Sent};
 use crate::problem::Problem;
 use crate::record;
 use crate::state::{App, operator_key};

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
-use wheelhouse_tenant_client::types::VersionState::{self, Deprecated, Preview, Supported};
+use wheelhouse_tenant_types::VersionState::{self, Deprecated, Preview, Supported};
 
 use crate::framework::{Attribute, Context, DataSource, Failure, Kind, Schema};
 use crate::service::{SHORT, explain, patiently};

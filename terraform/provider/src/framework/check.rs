@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use wheelhouse_tenant_client::duration;
+use wheelhouse_kinds::fleet::cluster::settings::duration;
 
 use super::Value;
 use super::value::whole;

@@ -1,6 +1,6 @@
 //! Names the claims whose machines a plan removes.
 
-use wheelhouse_tenant_client::types::{NodeGroup, group_volumes};
+use wheelhouse_tenant_types::{NodeGroup, group_volumes};
 
 use crate::framework::{Change, Context, Diagnostic};
 

@@ -6,8 +6,8 @@ use anyhow::{Context, Result, bail};
 use serde_json::{Value, json};
 use wheelhouse_client::kubeconfig::Connection;
 use wheelhouse_client::{Client, ListOptions, PatchKind};
-use wheelhouse_tenant_client::types::{ClusterRequest, ClusterState, CredentialRequest, NetworkRequest, NodeTokenRequest, UpgradeRequest};
 use wheelhouse_tenant_client::{Api, Config, Overrides};
+use wheelhouse_tenant_types::{ClusterRequest, ClusterState, CredentialRequest, NetworkRequest, NodeTokenRequest, UpgradeRequest};
 use wheelhouse_tests::{Kubectl, Service, Tenant};
 
 /// Between two looks at a cluster that is being made: well under what is measured, and no load worth mentioning.

@@ -22,8 +22,9 @@ use std::time::Duration;
 
 use serde_json::Value;
 use wheelhouse_base::{Clock, SystemClock};
+use wheelhouse_kinds::fleet::cluster::settings::PodEncryption;
 use wheelhouse_net::Cidr;
-use wheelhouse_tenant_types::mesh::{Mesh, MeshNode, Path, PodEncryption};
+use wheelhouse_tenant_types::mesh::{Mesh, MeshNode, Path};
 
 use self::changes::Dump;
 use self::device::{Device, DeviceError};

@@ -66,7 +66,8 @@ pub fn peers<'a>(mesh: &Mesh<'a>, me: &MeshNode, nodes: &'a [MeshNode], is_local
 #[cfg(test)]
 mod tests {
     use serde_json::json;
-    use wheelhouse_tenant_types::mesh::{ENDPOINT, KEY, PodEncryption, RELAY, SITE};
+    use wheelhouse_kinds::fleet::cluster::settings::PodEncryption;
+    use wheelhouse_tenant_types::mesh::{ENDPOINT, KEY, RELAY, SITE};
 
     use super::*;
 

@@ -2,8 +2,9 @@
 //!
 //! They are part of the masquerade table.
 
+use wheelhouse_kinds::fleet::cluster::settings::PodEncryption;
 use wheelhouse_net::{Chain, Family, Ruleset, Set};
-use wheelhouse_tenant_types::mesh::{MeshNode, PodEncryption};
+use wheelhouse_tenant_types::mesh::MeshNode;
 
 use super::device::PREFIX;
 use crate::BRIDGE;

@@ -15,13 +15,13 @@ pub enum Command {
     /// Copy the files of a cluster's node-disk volumes now, as before a migration. Their pods pause briefly.
     BackupVolumes(BackupVolumes),
     /// Return a cluster, or some of its objects, to an earlier moment.
-    #[command(after_help = moment::HELP)]
+    #[command(after_help = wheelhouse_tenant_types::parse::MOMENT_HELP)]
     Restore(Restore),
     /// Print a cluster's objects as they were, as manifests for `kubectl apply`.
-    #[command(after_help = moment::HELP)]
+    #[command(after_help = wheelhouse_tenant_types::parse::MOMENT_HELP)]
     Export(Export),
     /// Show what changed in a cluster between two moments, and who changed it.
-    #[command(after_help = moment::HELP)]
+    #[command(after_help = wheelhouse_tenant_types::parse::MOMENT_HELP)]
     Diff(Diff),
     /// Let a clone start its workloads and call its webhooks.
     Release(ClusterName),

@@ -1,10 +1,10 @@
 //! `wheelhouse cluster list --deleted` and `wheelhouse cluster undelete`
 
-use wheelhouse_tenant_client::types::{Cluster, ClusterState, DeletedCluster, UndeleteRequest};
+use wheelhouse_tenant_client::{Api, Reply};
+use wheelhouse_tenant_types::{Cluster, ClusterState, DeletedCluster, UndeleteRequest};
 
 use super::args::Undelete;
 use super::show_new;
-use crate::api::{Api, Reply};
 use crate::args::Output;
 use crate::commands::cluster::ready;
 use crate::error::CliError;

@@ -6,12 +6,12 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use similar::TextDiff;
 use wheelhouse_client::yaml;
-use wheelhouse_tenant_client::types::{self, Change, DiffQuery, ObjectName};
+use wheelhouse_tenant_client::Api;
+use wheelhouse_tenant_types::{self as types, Change, DiffQuery, ObjectName};
 
 use super::args::Diff;
 use super::object_name;
 use super::stream::{self, Printer};
-use crate::api::Api;
 use crate::args::Output;
 use crate::error::CliError;
 use crate::moment::describe_point;

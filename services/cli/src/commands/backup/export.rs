@@ -4,12 +4,12 @@ use serde::Deserialize;
 use serde_json::Value;
 use wheelhouse_client::yaml;
 use wheelhouse_kinds::backup::{self, Meaning, Rank};
-use wheelhouse_tenant_client::types::{self, ExportQuery, ObjectName};
+use wheelhouse_tenant_client::Api;
+use wheelhouse_tenant_types::{self as types, ExportQuery, ObjectName};
 
 use super::args::Export;
 use super::object_name;
 use super::stream::{self, Printer};
-use crate::api::Api;
 use crate::args::Output;
 use crate::error::CliError;
 use crate::moment::describe_point;

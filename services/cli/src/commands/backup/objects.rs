@@ -1,12 +1,13 @@
 //! `wheelhouse cluster restore` with `--namespace`, `--kind` or `--request`: puts back only the selected objects.
 
-use wheelhouse_tenant_client::types::{
-    Moment, ObjectName, Point, RestoreAction, RestoreObjectsRequest, RestoreVolumesRequest, RestoredObject, RestoredObjects, UndoRequest,
+use wheelhouse_base::{Moment, Point};
+use wheelhouse_tenant_client::{Api, Reply};
+use wheelhouse_tenant_types::{
+    ObjectName, RestoreAction, RestoreObjectsRequest, RestoreVolumesRequest, RestoredObject, RestoredObjects, UndoRequest,
 };
 
 use super::args::Restore;
 use super::object_name;
-use crate::api::{Api, Reply};
 use crate::args::Output;
 use crate::error::CliError;
 use crate::moment::describe_point;

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use serde_json::json;
 use wheelhouse_base::{Clock, Moment, Point, SystemClock, rfc3339};
-use wheelhouse_tenant_client::types::{Cluster, Diff, DiffQuery, RestorePhase, RestoreRequest};
-use wheelhouse_tenant_client::{ApiError, Reply};
+use wheelhouse_kinds::fleet::cluster::backup::RestorePhase;
+use wheelhouse_tenant_client::{Api, ApiError, Reply};
+use wheelhouse_tenant_types::{Cluster, Diff, DiffQuery, RestoreRequest};
 
 use super::args::Restore;
-use crate::api::Api;
 use crate::args::Output;
 use crate::commands::cluster::confirm;
 use crate::error::CliError;

@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
-use wheelhouse_tenant_client::ApiError;
-use wheelhouse_tenant_client::types::{ClaimBackup, CopyVolumesRequest, VolumeBackups, VolumeCopy};
+use wheelhouse_tenant_client::{Api, ApiError};
+use wheelhouse_tenant_types::{ClaimBackup, CopyVolumesRequest, VolumeBackups, VolumeCopy};
 
 use super::args::{BackupVolumes, Backups};
-use crate::api::Api;
 use crate::args::Output;
 use crate::error::CliError;
 use crate::output::{self, Progress, printable};

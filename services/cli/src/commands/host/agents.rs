@@ -5,9 +5,9 @@ use serde_json::{Value, json};
 use wheelhouse_base::{Clock, SystemClock, Timestamp, rfc3339};
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_kinds::fleet::{Host, SYSTEM_NAMESPACE};
-use wheelhouse_tenant_client::types::AgentBuild;
-use wheelhouse_tenant_client::types::agent_offer::{self, Offer};
-use wheelhouse_tenant_client::types::maintenance_plan::{OFFER_UNKNOWN, counted};
+use wheelhouse_tenant_types::agent_offer::Offer;
+use wheelhouse_tenant_types::maintenance_plan::{OFFER_UNKNOWN, counted};
+use wheelhouse_tenant_types::{AgentBuild, agent_offer};
 
 use super::{hosts, refused};
 use crate::args::Output;

@@ -9,9 +9,9 @@ use serde_json::Value;
 use tokio::sync::Mutex;
 use wheelhouse_client::{Client, ClientError, TransportError, kubeconfig};
 use wheelhouse_meta::uri::escape;
+use wheelhouse_tenant_client::Api;
 
 use super::Row;
-use crate::api::Api;
 use crate::commands::token;
 use crate::error::CliError;
 use crate::retry;

@@ -9,7 +9,7 @@ use wheelhouse_kinds::fleet::API_VERSION;
 use wheelhouse_kinds::fleet::cluster::ClusterKind;
 use wheelhouse_kinds::{Kind, RequestContext, Typed};
 use wheelhouse_schema::Minor;
-use wheelhouse_tenant_client::types::ImportReport;
+use wheelhouse_tenant_types::ImportReport;
 
 use super::settings::Settings;
 use super::source::Source;

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_pki::{ImportField, ImportedKeys, certificates_from_pem, spki_hash};
-use wheelhouse_tenant_client::types::ImportKeys;
+use wheelhouse_tenant_types::ImportKeys;
 
 use super::source::Source;
 use crate::error::CliError;

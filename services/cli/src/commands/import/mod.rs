@@ -22,9 +22,9 @@ use std::time::Duration;
 
 use serde_json::json;
 use wheelhouse_schema::Minor;
-use wheelhouse_tenant_client::types::{self, ImportReport, ImportRequest, VersionState};
+use wheelhouse_tenant_client::Api;
+use wheelhouse_tenant_types::{self as types, ImportReport, ImportRequest, VersionState};
 
-use crate::api::Api;
 use crate::args::Output;
 use crate::commands::cluster;
 use crate::error::CliError;

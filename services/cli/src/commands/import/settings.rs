@@ -8,7 +8,7 @@ use serde_json::Value;
 use wheelhouse_base::cidr::{self, Ipv4Net};
 use wheelhouse_kinds::fleet::cluster::DEFAULT_POD_CIDR;
 use wheelhouse_kinds::fleet::cluster::settings::{Ipv6Cidrs, SettingType};
-use wheelhouse_tenant_client::types::Network;
+use wheelhouse_tenant_types::Network;
 
 use super::ipv6;
 use super::source::Source;

@@ -10,7 +10,7 @@ use wheelhouse_apiserver::version::KEY as VERSION_KEY;
 use wheelhouse_base::Revision;
 use wheelhouse_etcd_file::Contents;
 use wheelhouse_schema::{catalog, protobuf};
-use wheelhouse_tenant_client::types::parse;
+use wheelhouse_tenant_types::parse;
 
 use super::encryption::{Decryptor, Encrypted};
 use crate::error::CliError;

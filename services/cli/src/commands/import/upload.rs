@@ -7,11 +7,10 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use wheelhouse_base::limits::MAX_VALUE_BYTES;
 use wheelhouse_base::{Backoff, Revision};
-use wheelhouse_tenant_client::ApiError;
-use wheelhouse_tenant_client::types::{ImportAttempt, ImportBatch, ImportRecord, ImportReport, ImportStart};
+use wheelhouse_tenant_client::{Api, ApiError};
+use wheelhouse_tenant_types::{ImportAttempt, ImportBatch, ImportRecord, ImportReport, ImportStart};
 
 use super::source::Source;
-use crate::api::Api;
 use crate::error::CliError;
 use crate::output::Progress;
 

@@ -3,7 +3,7 @@
 use serde_json::Value;
 use wheelhouse_fleet::names::CLUSTER_ADMINS_GROUP;
 use wheelhouse_schema::{Minor, minor_number};
-use wheelhouse_tenant_client::types::parse;
+use wheelhouse_tenant_types::parse;
 
 use super::source::Source;
 use crate::error::CliError;

@@ -2,12 +2,12 @@
 
 use serde_json::json;
 use wheelhouse_base::phrases::REMOVED_MEMBER;
-use wheelhouse_tenant_client::types::oauth::{Metadata, TokenRequest};
-use wheelhouse_tenant_client::types::parse::{self, TENANT_ID_LENGTH};
-use wheelhouse_tenant_client::{ApiError, Config, Overrides, Profile, resolve};
+use wheelhouse_base::text::trim;
+use wheelhouse_tenant_client::{Api, ApiError, Config, Overrides, Profile, resolve};
+use wheelhouse_tenant_types::oauth::{Metadata, TokenRequest};
+use wheelhouse_tenant_types::parse::{self, TENANT_ID_LENGTH};
 
 use super::{browser, job};
-use crate::api::Api;
 use crate::args::{Connection, Output};
 use crate::commands::account::forget;
 use crate::error::CliError;
@@ -150,7 +150,7 @@ async fn metadata(api: &Api) -> Result<Metadata, CliError> {
 }
 
 fn account_id(text: &str) -> Result<String, String> {
-    let text = parse::trim(text);
+    let text = trim(text);
     let id = parse::is_account_id(text).then(|| text.to_owned());
     id.ok_or_else(|| "expected the account's ID of 10 characters, not its name; `wheelhouse whoami` shows it".into())
 }

@@ -4,8 +4,8 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use wheelhouse_tenant_api::draw::Draw;
-use wheelhouse_tenant_client::types::oauth::{CLIENT_ID, Metadata, TokenRequest, challenge_of};
-use wheelhouse_tenant_client::with_query;
+use wheelhouse_tenant_types::oauth::{CLIENT_ID, Metadata, TokenRequest, challenge_of};
+use wheelhouse_tenant_types::url::with_query;
 
 use super::callback::Callback;
 use crate::error::CliError;

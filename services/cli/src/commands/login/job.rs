@@ -7,9 +7,9 @@ use http::Uri;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use serde_json::Value;
+use wheelhouse_base::text::trim;
 use wheelhouse_client::{Client, HttpsTransport, Target, TlsOptions};
 use wheelhouse_meta::uri::escape;
-use wheelhouse_tenant_client::types::parse::trim;
 
 use crate::error::CliError;
 

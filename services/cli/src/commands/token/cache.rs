@@ -13,7 +13,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use wheelhouse_tenant_client::types::ClusterToken;
+use wheelhouse_tenant_types::ClusterToken;
 
 use crate::files::write_private;
 

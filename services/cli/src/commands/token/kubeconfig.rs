@@ -4,10 +4,10 @@ use std::path::PathBuf;
 
 use serde_json::{Value, json};
 use wheelhouse_pki::{Credential, Kubeconfig};
-use wheelhouse_tenant_client::{Config, Overrides, types};
+use wheelhouse_tenant_client::{Api, Config, Overrides};
+use wheelhouse_tenant_types as types;
 
 use super::API_VERSION;
-use crate::api::Api;
 use crate::args::{Connection, Output};
 use crate::error::CliError;
 use crate::server_name::Url;

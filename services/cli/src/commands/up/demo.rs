@@ -11,12 +11,11 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use wheelhouse_client::{Client, ClientError, ListOptions, kubeconfig};
 use wheelhouse_kinds::fleet::node_group::NODE_LABEL;
-use wheelhouse_tenant_client::types::{ClusterRequest, NodeGroupPatch, NodeGroupRequest, SignUp, parse};
-use wheelhouse_tenant_client::{Config, Overrides, Profile};
+use wheelhouse_tenant_client::{Api, Config, Overrides, Profile};
+use wheelhouse_tenant_types::{ClusterRequest, NodeGroupPatch, NodeGroupRequest, SignUp, parse};
 
 use super::layout::Layout;
 use super::{LOOK, START_LIMIT};
-use crate::api::Api;
 use crate::commands::login::account::account_of;
 use crate::commands::{cluster, node_group, signup};
 use crate::error::CliError;

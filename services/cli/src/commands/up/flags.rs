@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 
 use rustls::pki_types::DnsName;
-use wheelhouse_tenant_api::kubeconfig_server::ServerStyle;
+use wheelhouse_tenant_api::config::kubeconfig_server::ServerStyle;
 
 pub const DEFAULT_BASE_DOMAIN: &str = "wheelhouse.internal";
 const DEFAULT_ENDPOINT_PORT: u16 = 6443;

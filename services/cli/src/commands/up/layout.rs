@@ -10,7 +10,7 @@ use tokio::process::Command;
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_pki::{AltName, Authority, Leaf, Subject, Usage, Validity};
 use wheelhouse_runtime::egress::Filter;
-use wheelhouse_tenant_api::kubeconfig_server::ServerStyle;
+use wheelhouse_tenant_api::config::kubeconfig_server::ServerStyle;
 
 use super::archive::{self, Archive};
 use super::child::Invocation;

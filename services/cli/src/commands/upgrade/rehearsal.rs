@@ -12,12 +12,11 @@ use std::time::Duration;
 
 use serde::Serialize;
 use wheelhouse_tenant_api::draw::Draw;
-use wheelhouse_tenant_client::ApiError;
-use wheelhouse_tenant_client::types::{CloneSource, Cluster, ClusterRequest, Finding, Severity, UpgradeRequest, UpgradeResult};
+use wheelhouse_tenant_client::{Api, ApiError, Reply};
+use wheelhouse_tenant_types::{CloneSource, Cluster, ClusterRequest, Finding, Severity, UpgradeRequest, UpgradeResult};
 
 use super::rewrite::{self, Effects};
 use super::{Direction, follow, print_findings, send};
-use crate::api::{Api, Reply};
 use crate::args::Output;
 use crate::commands::cluster::{discard, issue, ready};
 use crate::commands::token;
@@ -209,7 +208,7 @@ impl Report {
 
 #[cfg(test)]
 mod tests {
-    use wheelhouse_tenant_client::types::parse;
+    use wheelhouse_tenant_types::parse;
 
     use super::*;
 

@@ -14,6 +14,7 @@ use wheelhouse_base::Clock;
 use wheelhouse_client::events::EventRecorder;
 use wheelhouse_client::informer::Change;
 use wheelhouse_client::{Api, Client, ClientError, ListOptions, PatchKind, WatchEvent};
+use wheelhouse_kinds::fleet::annotations::REMOVE_INSTANCES;
 use wheelhouse_kinds::fleet::{self, NodeGroup};
 use wheelhouse_kinds::view::Key;
 use wheelhouse_runtime::Tasks;
@@ -284,7 +285,7 @@ impl Autoscaler {
             let current: Option<NodeGroup> = self.groups().find(decided.name()).await?;
             let is_unchanged = |group: &NodeGroup| group.uid() == decided.uid() && group.generation() == decided.generation() && is_autoscaled(group);
             let Some(group) = current.filter(is_unchanged) else { break };
-            let annotations = json!({scaling::REMOVALS_ANNOTATION: scaling::removals_with(&group, &resize.remove)});
+            let annotations = json!({REMOVE_INSTANCES.key: scaling::removals_with(&group, &resize.remove)});
             let metadata = json!({"resourceVersion": group.metadata.resource_version, "annotations": annotations});
             let patch = json!({"metadata": metadata, "spec": {"desired": resize.desired}});
             match self.groups().patch::<Value>(group.name(), "", PatchKind::Merge, "", &patch).await {

@@ -4,7 +4,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use tonic::Status;
 use wheelhouse_kinds::fleet::node_group::InstanceStatus;
-use wheelhouse_tenant_client::types::NodeGroupPatch;
+use wheelhouse_tenant_types::NodeGroupPatch;
 use wheelhouse_tenant_types::scaling::provider_id;
 
 use super::api::instance_status::InstanceState;

@@ -13,7 +13,6 @@ use tokio::sync::Mutex;
 use tonic::transport::Server;
 use tonic::{Code, Request, Response, Status};
 use wheelhouse_runtime::accept;
-use wheelhouse_tenant_client::types::NodeGroupPatch;
 use wheelhouse_tenant_client::{Api, ApiError};
 
 use api::cloud_provider_server::{CloudProvider, CloudProviderServer};
@@ -22,6 +21,7 @@ use api::{
     NodeGroupNodesResponse, NodeGroupTargetSizeResponse, NodeGroupsResponse,
 };
 use group::Group;
+use wheelhouse_tenant_types::NodeGroupPatch;
 
 /// Compiled from `proto/` by `make generate`, and checked in.
 #[allow(clippy::all, clippy::unwrap_used)]

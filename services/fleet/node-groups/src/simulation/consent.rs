@@ -1,12 +1,12 @@
 //! Fixed sequences with files on the machines, for results that the invariants leave open.
 
 use wheelhouse_base::Timestamp;
+use wheelhouse_kinds::fleet::annotations::{DISCARD_INSTANCES, REFRESH_VOLUMES, REMOVE_INSTANCES};
 use wheelhouse_kinds::fleet::conditions::{self, Reading};
 use wheelhouse_kinds::fleet::node_group::state;
 use wheelhouse_kinds::time::api_time;
-use wheelhouse_tenant_types::consent::{self, INVENTORY_ANNOTATION, REFRESH_ANNOTATION, Request};
-use wheelhouse_tenant_types::group_volumes::{self, DISCARDS_ANNOTATION, HOLDS_VOLUMES, MACHINES_RETAINED};
-use wheelhouse_tenant_types::scaling::REMOVALS_ANNOTATION;
+use wheelhouse_tenant_types::consent::{self, INVENTORY, Request};
+use wheelhouse_tenant_types::group_volumes::{self, HOLDS_VOLUMES, MACHINES_RETAINED};
 
 use super::hypervisor::Lie;
 use super::lies::Lab;
@@ -161,7 +161,7 @@ async fn a_machine_that_an_autoscaler_names_stays_open_while_it_has_a_deleted_vo
     lab.add_volume(0, false);
     lab.set_deleted(0, true);
     lab.run(1).await;
-    lab.annotate(REMOVALS_ANNOTATION, lab.id(0));
+    lab.annotate(REMOVE_INSTANCES.key, lab.id(0));
     lab.scale(1);
     lab.run(8).await;
     assert_eq!(lab.open(), [1, 2]);
@@ -193,9 +193,9 @@ async fn a_discard_erases_a_dead_machine_only_with_the_volumes_that_it_names() {
     lab.set_deleted(0, true);
     lab.machine(0, |machine| machine.is_cut_off = true);
     // As an unreleased build stored a discard.
-    lab.annotate(DISCARDS_ANNOTATION, format!("{} (deleted pvc-1 deleted pvc-2)", lab.id(0)));
+    lab.annotate(DISCARD_INSTANCES.key, format!("{} (deleted pvc-1 deleted pvc-2)", lab.id(0)));
     lab.run(8).await;
-    assert_eq!((lab.all(), lab.has_annotation(consent::ANNOTATION)), (vec![1, 2], false));
+    assert_eq!((lab.all(), lab.has_annotation(consent::RECORD.key)), (vec![1, 2], false));
     lab.expect_loss(0);
     lab.record(Request::Discard(&lab.id(0)));
     lab.run(8).await;
@@ -293,7 +293,7 @@ async fn a_deletion_without_a_record_keeps_the_volumes_until_the_user_repeats_it
 #[tokio::test]
 async fn a_suspended_group_without_an_inventory_can_be_deleted_with_its_cluster() {
     let mut lab = Lab::with_volume(CAN_STOP).await;
-    lab.records.edit(&lab.key, |group| _ = group.metadata.annotations.as_mut().unwrap().remove(INVENTORY_ANNOTATION));
+    lab.records.edit(&lab.key, |group| _ = group.metadata.annotations.as_mut().unwrap().remove(INVENTORY.key));
     lab.cluster.change(|state| state.suspended = true);
     lab.run(3).await;
     lab.expect_loss(0);
@@ -308,7 +308,7 @@ async fn a_record_is_used_once() {
     let mut lab = Lab::with_volume(CAN_STOP).await;
     lab.scale(0);
     lab.run(8).await;
-    assert_eq!((lab.rack.lock().removed, lab.has_annotation(consent::ANNOTATION)), (1, false));
+    assert_eq!((lab.rack.lock().removed, lab.has_annotation(consent::RECORD.key)), (1, false));
     for size in [1, 0] {
         lab.records.edit(&lab.key, |group| group.spec.desired = Some(size));
         lab.run(8).await;
@@ -332,9 +332,9 @@ async fn a_refresh_is_answered_and_only_new_volumes_advance_the_time_that_client
     let mut lab = Lab::with_volume(ALWAYS_ON).await;
     let time = |lab: &Lab| conditions::since(conditions::find(&lab.status().conditions, HOLDS_VOLUMES).unwrap());
     let first = time(&lab);
-    lab.annotate(REFRESH_ANNOTATION, "true".to_owned());
+    lab.annotate(REFRESH_VOLUMES.key, "true".to_owned());
     lab.run(1).await;
-    assert_eq!((time(&lab), lab.has_annotation(REFRESH_ANNOTATION)), (first, false));
+    assert_eq!((time(&lab), lab.has_annotation(REFRESH_VOLUMES.key)), (first, false));
     lab.add_volume(0, false);
     lab.run(1).await;
     assert!(time(&lab) > first);

@@ -17,9 +17,10 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use serde_json::json;
 use wheelhouse_base::Timestamp;
+use wheelhouse_kinds::fleet::annotations::DISCARD_INSTANCES;
 use wheelhouse_kinds::fleet::node_group::roll;
 use wheelhouse_kinds::view::Key;
-use wheelhouse_tenant_types::group_volumes::{self, DISCARDS_ANNOTATION};
+use wheelhouse_tenant_types::group_volumes;
 
 use crate::controller::{Controller, Strays};
 use crate::testing::{MemoryCluster, MemoryRecords, group};
@@ -195,7 +196,7 @@ impl Site {
         self.machine(index, |machine| {
             let Some(until) = machine.instance.retained_until else { return };
             machine.erasable_at = Some(0);
-            let annotation = (DISCARDS_ANNOTATION.to_owned(), group_volumes::retention(&machine.instance.id, until));
+            let annotation = (DISCARD_INSTANCES.key.to_owned(), group_volumes::retention(&machine.instance.id, until));
             self.records.edit(&self.key, |group| group.metadata.annotations.get_or_insert_default().extend([annotation]));
         });
     }

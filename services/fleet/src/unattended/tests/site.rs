@@ -16,7 +16,7 @@ use wheelhouse_kinds::view::{Key, Record, View};
 use wheelhouse_meta::patch::merge_value;
 use wheelhouse_tenant_types::agent_offer::{self, Offer, WindowOrder};
 use wheelhouse_tenant_types::agent_protocol::{AgentNode, PROGRESS_KEY, Progress, Report, Request};
-use wheelhouse_tenant_types::consent::INVENTORY_ANNOTATION;
+use wheelhouse_tenant_types::consent::INVENTORY;
 use wheelhouse_tenant_types::maintenance_plan::{self, LAUNCHED, REPLACE_OLD, RUN, UPGRADE_DUE};
 use wheelhouse_tenant_types::{MaintenanceTask, TaskName};
 
@@ -131,7 +131,7 @@ impl Site {
         let status = json!({"proven": "1/1", "conditions": [ready]});
         let object = json!({"apiVersion": API_VERSION, "kind": "Cluster", "metadata": metadata, "spec": {"version": version}, "status": status});
         let inventory = json!({"holders": [{"node": format!("n-{HOLDER}"), "volumes": ["pvc-1"]}]}).to_string();
-        let metadata = json!({"name": format!("{name}.workers"), "namespace": NAMESPACE, "annotations": {INVENTORY_ANNOTATION: inventory}});
+        let metadata = json!({"name": format!("{name}.workers"), "namespace": NAMESPACE, "annotations": {INVENTORY.key: inventory}});
         let group = json!({"apiVersion": API_VERSION, "kind": "NodeGroup", "metadata": metadata, "spec": {"clusterRef": name}});
         let report = Report { architecture: "x".into(), version: "0.5.0".into(), ..Report::default() };
         let nodes = (1..=3).map(|n| AgentNode { name: format!("n-{n}"), is_ready: true, report: Some(report.clone()), request: None }).collect();

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
+use wheelhouse_kinds::fleet::cluster::settings::duration;
 use wheelhouse_kinds::fleet::cluster::unattended::TIME_TO_LIVE;
-use wheelhouse_tenant_client::duration;
-use wheelhouse_tenant_client::types::{self, ApiKeyRequest, Scope};
+use wheelhouse_tenant_types::{self as types, ApiKeyRequest, Scope};
 
 use super::member;
 use crate::framework::validate::invalid;

@@ -5,7 +5,7 @@
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
-use wheelhouse_tenant_client::types::{self, AuditPolicyRequest, parse};
+use wheelhouse_tenant_types::{self as types, AuditPolicyRequest, parse};
 
 use crate::framework::check::Rule;
 use crate::framework::validate::invalid;

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
-use wheelhouse_tenant_client::types;
+use wheelhouse_tenant_types as types;
 
 use super::Cluster;
 use crate::framework::{Context, Diagnostic};

@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use uuid::Uuid;
-use wheelhouse_tenant_client::types::{self, ClusterPatch, ClusterState, CredentialRequest, RestorePhase};
+use wheelhouse_kinds::fleet::cluster::backup::RestorePhase;
 use wheelhouse_tenant_client::{ApiError, Reply};
+use wheelhouse_tenant_types::{self as types, ClusterPatch, ClusterState, CredentialRequest};
 
 use super::schema::DEFAULT_CREDENTIAL_LIFE;
 use super::state::{Cluster, Credential};

@@ -16,7 +16,7 @@ mod unattended;
 mod version;
 
 use async_trait::async_trait;
-use wheelhouse_tenant_client::types::ClusterState;
+use wheelhouse_tenant_types::ClusterState;
 
 use crate::framework::{Change, Context, Diagnostic, Failure, Path, Resource, Schema, Value};
 use crate::service::list;

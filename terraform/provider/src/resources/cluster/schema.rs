@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use serde_json::json;
 use wheelhouse_base::phrases::OVERLAP;
+use wheelhouse_kinds::fleet::cluster::addresses::address_range;
 use wheelhouse_kinds::fleet::cluster::{ClusterKind, DEFAULT_REPLICAS};
 use wheelhouse_kinds::fleet::{self, Cluster};
 use wheelhouse_kinds::kind::{RequestContext, TypedKind};
-use wheelhouse_tenant_client::types::parse;
+use wheelhouse_tenant_types::parse;
 
 use crate::framework::check::Rule;
 use crate::framework::validate::invalid;
@@ -79,7 +80,7 @@ pub fn schema() -> Schema {
             Attribute::new("public_issuer", Kind::Bool, PUBLIC_ISSUER).optional_computed(),
             Attribute::new("allowed_addresses", Kind::Texts, ALLOWED_ADDRESSES)
                 .optional_computed()
-                .check(Check::Rule(Rule { name: "address", problem: |text| parse::address_range(text).err() })),
+                .check(Check::Rule(Rule { name: "address", problem: |text| address_range(text).err() })),
             Attribute::new("settings", Kind::TextMap, SETTINGS),
             Attribute::text("ttl", TTL).check(Check::Rule(Rule { name: "ttl", problem: super::unattended::ttl_problem })),
             timeouts::attribute(),

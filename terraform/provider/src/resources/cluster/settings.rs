@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use wheelhouse_tenant_client::types::{Setting, SettingValues};
+use wheelhouse_kinds::fleet::cluster::settings::Setting;
+use wheelhouse_tenant_types::SettingValues;
 
 use super::Cluster;
 use crate::framework::validate::invalid;

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
-use wheelhouse_tenant_client::duration;
-use wheelhouse_tenant_client::types::{self, CloneSource, ClusterRequest, NetworkRequest, NewKubeconfig, parse};
+use wheelhouse_kinds::fleet::cluster::settings::duration;
+use wheelhouse_tenant_types::{self as types, CloneSource, ClusterRequest, NetworkRequest, NewKubeconfig, parse};
 
 use crate::resources::timeouts::Timeouts;
 

@@ -1,7 +1,7 @@
 //! What the service does to a cluster by itself: `ttl` with `expires_at`, and a version that a maintenance window has raised.
 
-use wheelhouse_tenant_client::duration;
-use wheelhouse_tenant_client::types::{ClusterRequest, ExtendRequest, SettingValues, parse};
+use wheelhouse_kinds::fleet::cluster::settings::duration;
+use wheelhouse_tenant_types::{ClusterRequest, ExtendRequest, SettingValues, parse};
 
 use super::Cluster;
 use crate::framework::validate::invalid;

@@ -5,8 +5,8 @@
 
 use uuid::Uuid;
 use wheelhouse_kinds::fleet::cluster::DEFAULT_VERSION;
-use wheelhouse_tenant_client::types::{Severity, UpgradeRequest, UpgradeResult, VersionState, parse};
 use wheelhouse_tenant_client::{ApiError, Reply};
+use wheelhouse_tenant_types::{Severity, UpgradeRequest, UpgradeResult, VersionState, parse};
 
 use crate::framework::{Change, Context, Diagnostic, Path, Value};
 use crate::service::{CallError, Clock, SHORT, follow, patiently};
@@ -129,7 +129,7 @@ async fn review_update(cx: &Context, change: &Change) -> Vec<Diagnostic> {
 
 #[cfg(test)]
 mod tests {
-    use wheelhouse_tenant_client::types::Finding;
+    use wheelhouse_tenant_types::Finding;
 
     use super::*;
 

@@ -6,7 +6,7 @@
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use wheelhouse_base::{Moment, rfc3339};
-use wheelhouse_tenant_client::types::RestoreRequest;
+use wheelhouse_tenant_types::RestoreRequest;
 
 use crate::framework::check::Rule;
 use crate::framework::{Attribute, Check, Context, Diagnostic, Failure, Kind, Resource, Schema, Value};

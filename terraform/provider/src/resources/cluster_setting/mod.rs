@@ -2,7 +2,8 @@
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
-use wheelhouse_tenant_client::types::{Setting, SettingValues};
+use wheelhouse_kinds::fleet::cluster::settings::Setting;
+use wheelhouse_tenant_types::SettingValues;
 
 use crate::framework::check::Rule;
 use crate::framework::validate::invalid;

@@ -5,7 +5,7 @@
 
 use async_trait::async_trait;
 use serde_json::{Value as Json, json};
-use wheelhouse_tenant_client::types::{Destination, DestinationRequest};
+use wheelhouse_tenant_types::{Destination, DestinationRequest};
 
 use super::identity_provider::state::{from_api, name_of, to_api};
 use crate::framework::{Attribute, Check, Context, Diagnostic, Failure, Kind, Path, Resource, Schema, Value};

@@ -7,7 +7,7 @@ pub(super) mod state;
 
 use async_trait::async_trait;
 use serde_json::Value as Json;
-use wheelhouse_tenant_client::types::{IdentityProvider, IdentityProviderRequest, Preset};
+use wheelhouse_tenant_types::{IdentityProvider, IdentityProviderRequest, Preset};
 
 use crate::framework::validate::invalid;
 use crate::framework::{Change, Context, Diagnostic, Failure, Path, Resource, Schema, Value};

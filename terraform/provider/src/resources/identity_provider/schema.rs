@@ -1,13 +1,13 @@
 //! The attributes of an identity provider. They mirror the tenant API's fields, so its errors point at them.
 
-use wheelhouse_kinds::fleet::account_settings::{DEFAULT_LOGIN_HOURS, MAX_LOGIN_HOURS};
-use wheelhouse_tenant_client::types::{Preset, parse};
+use wheelhouse_kinds::fleet::account_settings::{DEFAULT_LOGIN_HOURS, MAX_LOGIN_HOURS, provider_name};
+use wheelhouse_tenant_types::Preset;
 
 use crate::framework::check::Rule;
 use crate::framework::{Attribute, Check, Kind, Schema};
 
 const NAME: Check =
-    Check::Rule(Rule { name: "provider name", problem: |text| parse::provider_name(text).err().map(|problem| format!("is not valid: {problem}")) });
+    Check::Rule(Rule { name: "provider name", problem: |text| provider_name(text).err().map(|problem| format!("is not valid: {problem}")) });
 
 const KEY_SET: Check = Check::Rule(Rule {
     name: "key set",

@@ -3,7 +3,8 @@
 //! The API does not tell an empty value from an omitted one, and Terraform does. So a refresh keeps every spelling that means what the API reports.
 
 use serde_json::{Map, Value as Json, json};
-use wheelhouse_tenant_client::types::{IdentityProvider, IdentityProviderRequest, Preset, parse};
+use wheelhouse_base::text::trim;
+use wheelhouse_tenant_types::{IdentityProvider, IdentityProviderRequest, Preset};
 
 use super::schema::schema;
 use crate::framework::{Attribute, Diagnostic, Kind, Presence};
@@ -83,7 +84,7 @@ pub fn name_of(state: &Json) -> &str {
 }
 
 pub fn key_set(text: &str) -> Option<Json> {
-    serde_json::from_str::<Json>(parse::trim(text)).ok().filter(|set| set["keys"].is_array())
+    serde_json::from_str::<Json>(trim(text)).ok().filter(|set| set["keys"].is_array())
 }
 
 pub fn to_api(attributes: &[Attribute], state: &Json) -> Json {
@@ -111,7 +112,7 @@ pub fn from_api(attributes: &[Attribute], reported: &Json, known: &Json) -> Json
             (Kind::Objects(inner), Json::Array(items)) => {
                 items.iter().enumerate().map(|(index, item)| from_api(inner, item, &known[index])).collect()
             }
-            (_, Json::String(text)) if known.as_str().is_some_and(|known| parse::trim(known) == parse::trim(text)) => known.clone(),
+            (_, Json::String(text)) if known.as_str().is_some_and(|known| trim(known) == trim(text)) => known.clone(),
             (_, value) => value.clone(),
         };
         state.insert(attribute.name.to_owned(), value);

@@ -6,15 +6,17 @@ use std::collections::BTreeSet;
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
-use wheelhouse_kinds::fleet::role::EVERY_CLUSTER;
-use wheelhouse_tenant_client::types::{self, MemberRequest, Role, parse};
+use wheelhouse_kinds::fleet::Role;
+use wheelhouse_kinds::fleet::account_settings::member_name;
+use wheelhouse_kinds::fleet::role::{EVERY_CLUSTER, pattern as cluster_pattern};
+use wheelhouse_tenant_types::{self as types, MemberRequest};
 
 use crate::framework::check::Rule;
 use crate::framework::validate::invalid;
 use crate::framework::{Attribute, Change, Check, Context, Diagnostic, Failure, Kind, Path, Resource, Schema, Value};
 use crate::service::{LONG, explain, list, patiently, remove};
 
-const NAME: Check = Check::Rule(Rule { name: "member name", problem: |text| parse::member_name(text).err() });
+const NAME: Check = Check::Rule(Rule { name: "member name", problem: |text| member_name(text).err() });
 
 pub struct MemberResource;
 
@@ -44,7 +46,7 @@ pub fn role(description: &'static str) -> Attribute {
 pub fn clusters() -> Attribute {
     Attribute::new("clusters", Kind::Texts, "Patterns of the clusters that the role is for, such as `pr-*`. `*` also covers the account itself.")
         .replaces()
-        .check(Check::Rule(Rule { name: "pattern", problem: |text| parse::cluster_pattern(text).err() }))
+        .check(Check::Rule(Rule { name: "pattern", problem: |text| cluster_pattern(text).err() }))
 }
 
 /// A list that came out empty must not be taken for all clusters.

@@ -2,8 +2,8 @@
 
 use jiff::Timestamp;
 use parking_lot::Mutex;
-use wheelhouse_tenant_client::types::{self, NodeGroupPatch, NodeGroupState};
 use wheelhouse_tenant_client::{ApiError, Reply};
+use wheelhouse_tenant_types::{self as types, NodeGroupPatch, NodeGroupState};
 
 use super::schema::told;
 use super::state::{NodeGroup, blockers, is_settled};

@@ -8,7 +8,7 @@ mod schema;
 mod state;
 
 use async_trait::async_trait;
-use wheelhouse_tenant_client::types::NodeGroupState;
+use wheelhouse_tenant_types::NodeGroupState;
 
 use crate::framework::{Change, Context, Diagnostic, Failure, Resource, Schema, Value};
 use crate::service::list;

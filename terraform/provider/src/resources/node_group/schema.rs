@@ -4,7 +4,7 @@ use serde_json::Value as Json;
 use wheelhouse_kinds::fleet::node_group::{DEFAULT_DISK_GIB, DEFAULT_JOIN_DEADLINE_SECONDS, NodeGroupKind, ProviderKind};
 use wheelhouse_kinds::fleet::{self, NodeGroup as Object};
 use wheelhouse_kinds::kind::{RequestContext, TypedKind};
-use wheelhouse_tenant_client::types::parse;
+use wheelhouse_tenant_types::parse;
 
 use super::state::NodeGroup;
 use crate::framework::check::Rule;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use wheelhouse_tenant_client::types::{self, NodeGroupPatch, NodeGroupRequest};
+use wheelhouse_tenant_types::{self as types, NodeGroupPatch, NodeGroupRequest};
 
 use crate::resources::timeouts::Timeouts;
 

@@ -8,7 +8,7 @@ mod state;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use wheelhouse_tenant_client::types::Cluster;
+use wheelhouse_tenant_types::Cluster;
 
 use crate::framework::{Attribute, Change, Check, Context, Diagnostic, Failure, Path, Resource, Schema, Value};
 use crate::replacements;

@@ -1,8 +1,8 @@
 //! A node token as the state file keeps it. Pure.
 
 use serde::{Deserialize, Serialize};
-use wheelhouse_tenant_client::duration;
-use wheelhouse_tenant_client::types::{Credential, NewNodeToken, NodeTokenRequest};
+use wheelhouse_kinds::fleet::cluster::settings::duration;
+use wheelhouse_tenant_types::{Credential, NewNodeToken, NodeTokenRequest};
 
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct NodeToken {

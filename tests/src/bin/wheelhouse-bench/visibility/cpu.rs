@@ -11,7 +11,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use tokio::runtime::Runtime;
 use wheelhouse_client::kubeconfig::Connection;
-use wheelhouse_tenant_client::types::AuditQuery;
+use wheelhouse_tenant_types::AuditQuery;
 use wheelhouse_tests::{Options, Process, Service};
 
 use super::{BASE, CLUSTER, account_with_cluster, pause, size, variable};

@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 use serde_json::Value;
 use tokio::runtime::Runtime;
 use wheelhouse_base::{Clock, SystemClock, Timestamp};
-use wheelhouse_tenant_client::types::AuditQuery;
+use wheelhouse_tenant_types::AuditQuery;
 use wheelhouse_tests::trail::{Acknowledged, Trail};
 
 use super::traffic::Traffic;

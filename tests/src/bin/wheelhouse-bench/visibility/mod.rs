@@ -21,7 +21,7 @@ use serde_json::json;
 use tokio::runtime::Runtime;
 use wheelhouse_client::Client;
 use wheelhouse_client::kubeconfig::Connection;
-use wheelhouse_tenant_client::types::AuditPolicyRequest;
+use wheelhouse_tenant_types::AuditPolicyRequest;
 use wheelhouse_tests::{Options, Service};
 
 use crate::Part;

@@ -11,7 +11,7 @@ use serde_json::Value;
 use tokio::runtime::Runtime;
 use wheelhouse_base::{Clock, SystemClock, Timestamp, rfc3339};
 use wheelhouse_client::kubeconfig;
-use wheelhouse_tenant_client::types::AuditQuery;
+use wheelhouse_tenant_types::AuditQuery;
 use wheelhouse_tests::trail::author;
 use wheelhouse_tests::{Service, observe, until};
 
