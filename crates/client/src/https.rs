@@ -11,12 +11,14 @@ use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
 use hyper::client::conn::{http1, http2};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use tokio::net::TcpStream;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
+use wheelhouse_runtime::tls::certificates;
 
 use crate::dial::dial;
 use crate::traced::SampledProtocol;
@@ -49,6 +51,15 @@ pub struct TlsOptions {
 }
 
 impl TlsOptions {
+    /// Trusts the certificates in `roots`. `identity` has the client's chain and its key. `None` if either is not such PEM.
+    pub fn from_pem(roots: &str, identity: Option<&str>) -> Option<Self> {
+        let identity = match identity {
+            Some(pem) => Some((certificates(pem)?, PrivateKeyDer::from_pem_slice(pem.as_bytes()).ok()?)),
+            None => None,
+        };
+        Some(Self { roots: certificates(roots)?, identity })
+    }
+
     /// The rustls configuration that offers `alpn`.
     pub fn config(self, alpn: &[&[u8]]) -> Result<rustls::ClientConfig, rustls::Error> {
         let mut roots = rustls::RootCertStore::empty();

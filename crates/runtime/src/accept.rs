@@ -3,6 +3,7 @@
 //! `accept` then fails at once and leaves the connection in the queue, so a loop that does not pause would spin.
 
 use std::io;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use futures::Stream;
@@ -10,6 +11,22 @@ use tokio::net::{TcpListener, TcpStream};
 
 /// Long enough to cost no processor time, and short enough that clients barely notice it.
 const PAUSE: Duration = Duration::from_millis(50);
+
+/// Between attempts to bind a port that another program has.
+const BIND_RETRY: Duration = Duration::from_secs(5);
+
+/// Listens at `address` as soon as it is free, for a port that the process can run without. `purpose` names the port in the log.
+pub async fn listen_when_free(address: SocketAddr, purpose: &'static str) -> TcpListener {
+    let mut has_warned = false;
+    loop {
+        match TcpListener::bind(address).await {
+            Ok(listener) => return listener,
+            Err(_) if std::mem::replace(&mut has_warned, true) => {}
+            Err(error) => tracing::warn!(%address, %error, "failed to bind the {purpose} port; retrying"),
+        }
+        tokio::time::sleep(BIND_RETRY).await;
+    }
+}
 
 /// Calls `accept`, such as `|| listener.accept()`, until it succeeds. Cancel-safe if that is.
 pub async fn next<T, F: Future<Output = io::Result<T>>>(mut accept: impl FnMut() -> F) -> T {
@@ -43,6 +60,16 @@ mod tests {
     use tokio::time::Instant;
 
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_taken_port_is_bound_once_it_is_free() {
+        let other = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = other.local_addr().unwrap();
+        let mut waiting = std::pin::pin!(listen_when_free(address, "test"));
+        assert!(tokio::time::timeout(3 * BIND_RETRY, &mut waiting).await.is_err());
+        drop(other);
+        assert_eq!(waiting.await.local_addr().unwrap(), address);
+    }
 
     #[tokio::test(start_paused = true)]
     async fn only_a_failure_of_the_listener_is_followed_by_a_pause() {

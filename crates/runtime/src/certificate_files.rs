@@ -7,7 +7,7 @@ use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::files::read_text;
+use crate::files::{read_certificates, read_text};
 use crate::shutdown::Stop;
 use crate::tls::{CertificateSlot, TlsError};
 
@@ -76,8 +76,9 @@ impl CertificateFiles {
     }
 
     fn read(&self) -> Result<(String, String), CertificateFilesError> {
-        let read = |path: &PathBuf| read_text(path).map_err(|source| CertificateFilesError::Read { path: path.clone(), source });
-        Ok((read(&self.certificate)?, read(&self.key)?))
+        let failed = |path: &PathBuf, source| CertificateFilesError::Read { path: path.clone(), source };
+        let chain = read_certificates(&self.certificate).map_err(|source| failed(&self.certificate, source))?;
+        Ok((chain, read_text(&self.key).map_err(|source| failed(&self.key, source))?))
     }
 
     fn unusable(&self, source: TlsError) -> CertificateFilesError {

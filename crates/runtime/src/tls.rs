@@ -202,12 +202,7 @@ impl ClientCertVerifier for AnyClient {
 
 /// The certificates that a server shows, leaf first, without checking any: what a machine looks at that knows an authority only by its hash.
 /// Nothing may be sent over such a connection; connect anew with the authority that was found.
-pub async fn shown_certificates(address: &str, server_name: &str, alpn: &[&[u8]]) -> std::io::Result<Vec<Vec<u8>>> {
-    certificates_shown_on(tokio::net::TcpStream::connect(address).await?, server_name, alpn).await
-}
-
-/// Like [`shown_certificates`], on a connection that the caller has opened.
-pub async fn certificates_shown_on(stream: tokio::net::TcpStream, server_name: &str, alpn: &[&[u8]]) -> std::io::Result<Vec<Vec<u8>>> {
+pub async fn shown_certificates(stream: tokio::net::TcpStream, server_name: &str, alpn: &[&[u8]]) -> std::io::Result<Vec<Vec<u8>>> {
     let name = rustls::pki_types::ServerName::try_from(server_name.to_owned()).map_err(std::io::Error::other)?;
     let config = unverified_client_config(alpn).map_err(std::io::Error::other)?;
     let stream = tokio_rustls::TlsConnector::from(config).connect(name, stream).await?;

@@ -101,7 +101,8 @@ fn install(layout: &Layout, config: &Path, plugins: &Path) -> io::Result<()> {
     if plugins.join(LOOPBACK).exists() { Ok(()) } else { link(Path::new(PLUGIN), &plugins.join(LOOPBACK)) }
 }
 
-fn link(target: &Path, path: &Path) -> io::Result<()> {
+/// Points the symbolic link `path` at `target`, in one step.
+pub(crate) fn link(target: &Path, path: &Path) -> io::Result<()> {
     if fs::read_link(path).is_ok_and(|present| present == target) {
         return Ok(());
     }

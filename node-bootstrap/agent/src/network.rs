@@ -183,12 +183,8 @@ pub fn link_plugins(folder: &Path) -> Result<(), PartError> {
     std::fs::create_dir_all(folder).map_err(failed(folder))?;
     let own = std::env::current_exe().map_err(failed(folder))?;
     for name in PLUGINS {
-        let (path, next) = (folder.join(name), folder.join(format!(".{name}")));
-        if std::fs::read_link(&path).is_ok_and(|target| target == own) {
-            continue;
-        }
-        let _ = std::fs::remove_file(&next);
-        std::os::unix::fs::symlink(&own, &next).and_then(|()| std::fs::rename(&next, &path)).map_err(failed(&path))?;
+        let path = folder.join(name);
+        crate::cni_dirs::link(&own, &path).map_err(failed(&path))?;
     }
     Ok(())
 }

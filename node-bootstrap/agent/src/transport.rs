@@ -5,8 +5,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 use arc_swap::ArcSwap;
 use async_trait::async_trait;
 use bytes::Bytes;
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use wheelhouse_client::{Client, HttpsTransport, ResponseBody, Target, TlsOptions, Transport, TransportError};
 
 #[derive(Debug, thiserror::Error)]
@@ -26,16 +24,7 @@ pub struct NodeTransport {
 }
 
 fn https(target: &Target, ca: &str, identity: Option<&str>) -> Result<HttpsTransport, IdentityError> {
-    let certificates = |pem: &str| CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<Vec<_>, _>>().map_err(|_| IdentityError::Pem);
-    let identity = match identity {
-        None => None,
-        Some(pem) => {
-            let chain = certificates(pem)?;
-            let key = PrivateKeyDer::from_pem_slice(pem.as_bytes()).map_err(|_| IdentityError::Pem)?;
-            Some((chain, key))
-        }
-    };
-    Ok(HttpsTransport::new(target.clone(), TlsOptions { roots: certificates(ca)?, identity })?)
+    Ok(HttpsTransport::new(target.clone(), TlsOptions::from_pem(ca, identity).ok_or(IdentityError::Pem)?)?)
 }
 
 impl NodeTransport {

@@ -36,7 +36,7 @@ pub async fn find(address: &str, server_name: &str, hash: &str, now: Timestamp) 
     if digits.len() != 64 || !digits.bytes().all(|byte| byte.is_ascii_hexdigit()) {
         return Err(TrustError::HashForm(hash.to_owned()));
     }
-    let looking = async { tls::certificates_shown_on(wheelhouse_client::dial(address).await?, server_name, &[b"h2", b"http/1.1"]).await };
+    let looking = async { tls::shown_certificates(wheelhouse_client::dial(address).await?, server_name, &[b"h2", b"http/1.1"]).await };
     let shown = tokio::time::timeout(REACH, looking).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
     let shown = shown.map_err(|source| TrustError::Connect { address: address.to_owned(), source })?;
     let named = |der: &&Vec<u8>| spki_hash(der).is_ok_and(|found| found.eq_ignore_ascii_case(hash));

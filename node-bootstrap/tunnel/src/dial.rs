@@ -11,8 +11,7 @@ use http_body_util::{BodyExt, Empty, Limited};
 use hyper::client::conn::http1;
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls::pki_types::ServerName;
 use tokio_rustls::TlsConnector;
 use wheelhouse_base::tunnel::PROTOCOL;
 use wheelhouse_client::TlsOptions;
@@ -96,11 +95,8 @@ async fn connect(
 }
 
 fn tls(config: &TunnelConfig) -> Result<rustls::ClientConfig, DialError> {
-    let read = |path: &std::path::PathBuf| std::fs::read(path).map_err(|source| DialError::File { path: path.clone(), source });
-    let certificates = |pem: &[u8]| CertificateDer::pem_slice_iter(pem).collect::<Result<Vec<_>, _>>().map_err(|_| DialError::Pem);
-    let (ca, identity) = (read(&config.ca)?, read(&config.identity)?);
-    let key = PrivateKeyDer::from_pem_slice(&identity).map_err(|_| DialError::Pem)?;
-    let options = TlsOptions { roots: certificates(&ca)?, identity: Some((certificates(&identity)?, key)) };
+    let read = |path: &std::path::PathBuf| std::fs::read_to_string(path).map_err(|source| DialError::File { path: path.clone(), source });
+    let options = TlsOptions::from_pem(&read(&config.ca)?, Some(&read(&config.identity)?)).ok_or(DialError::Pem)?;
     // An upgrade exists in HTTP/1.1 alone.
     Ok(options.config(&[b"http/1.1"])?)
 }

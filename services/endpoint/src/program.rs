@@ -37,7 +37,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     std::fs::create_dir_all(&config.data_dir).with_context(|| format!("cannot create {}", config.data_dir.display()))?;
     let credential = |name: &str| {
         let path = config.credentials.join(name);
-        std::fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))
+        wheelhouse_runtime::files::read_text(&path).with_context(|| format!("cannot read {}", path.display()))
     };
     let files = CertificateFiles { certificate: config.credentials.join("tls.crt"), key: config.credentials.join("tls.key") };
     let identity = files.load().context("--credentials")?;

@@ -7,8 +7,6 @@ use std::time::Duration;
 use async_trait::async_trait;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use wheelhouse_base::{Clock, ClusterId, Revision, Timestamp};
@@ -111,15 +109,14 @@ pub async fn write_proof(bundle: &ClusterBundle, endpoint: &str, server_name: St
     let (certificate, key) = bundle.issue_client(subject, PROOF_LIFE, now).map_err(text)?;
     let address = endpoint.strip_prefix("https://").unwrap_or(endpoint).to_owned();
     let target = Target { address, server_name };
-    let chain = CertificateDer::pem_slice_iter(certificate.as_bytes()).collect::<Result<_, _>>().map_err(text)?;
-    let identity = (chain, PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(text)?);
-    let roots = CertificateDer::pem_slice_iter(bundle.trusted_cas().as_bytes()).collect::<Result<_, _>>().map_err(text)?;
-    let transport = HttpsTransport::new(target, TlsOptions { roots, identity: Some(identity) }).map_err(text)?;
+    let tls = TlsOptions::from_pem(&bundle.trusted_cas(), Some(&(certificate + &key))).ok_or("the cluster's certificates are not PEM")?;
+    let transport = HttpsTransport::new(target, tls).map_err(text)?;
     let client = Client::new(Arc::new(transport)).user_agent("wheelhouse-proof");
 
     let configmaps = client.api("", "v1", "configmaps", "kube-system");
     let stamp = now.as_micros().to_string();
-    let body = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": PROOF_OBJECT, "namespace": "kube-system"}, "data": {"written": stamp}});
+    let body =
+        json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": PROOF_OBJECT, "namespace": "kube-system"}, "data": {"written": stamp}});
     let written: Result<Value, _> = configmaps.patch(PROOF_OBJECT, "", PatchKind::Merge, "", &body).await;
     if let Err(error) = written {
         if !error.is_not_found() {

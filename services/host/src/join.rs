@@ -192,7 +192,8 @@ pub async fn join(directory: &Directory, mut host: HostFile, through: &str, toke
 
 /// The certificate, among those shown, whose key has the hash.
 async fn find_authority(address: &str, base_domain: &str, hash: &str) -> Result<String, JoinError> {
-    let shown = tls::shown_certificates(address, &peers_server_name(base_domain), &[ALPN]).await;
+    let shown =
+        async { tls::shown_certificates(tokio::net::TcpStream::connect(address).await?, &peers_server_name(base_domain), &[ALPN]).await }.await;
     let shown = shown.map_err(|source| JoinError::Connect { address: address.to_owned(), source })?;
     let found = shown.iter().find(|der| spki_hash(der).is_ok_and(|h| h == hash));
     let found = found.ok_or_else(|| JoinError::Hash { address: address.to_owned(), hash: hash.to_owned() })?;

@@ -10,12 +10,12 @@ use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use wheelhouse_runtime::accept;
 
 use super::route::Route;
-use super::{BIND_RETRY, State, answer};
+use super::{State, answer};
 
 /// The default of Kubernetes' kubelet.
 const ADDRESS: SocketAddr = SocketAddr::V4(SocketAddrV4::new(Ipv4Addr::LOCALHOST, 10248));
@@ -25,16 +25,7 @@ const CONNECTION_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Never returns. The node works without this port, so a port in use is logged once and retried.
 pub(super) async fn serve(state: Arc<State>) {
-    let mut is_logged = false;
-    let listener = loop {
-        match TcpListener::bind(ADDRESS).await {
-            Ok(listener) => break listener,
-            Err(_) if is_logged => {}
-            Err(error) => tracing::warn!(address = %ADDRESS, %error, "failed to bind the health port; retrying"),
-        }
-        is_logged = true;
-        tokio::time::sleep(BIND_RETRY).await;
-    };
+    let listener = accept::listen_when_free(ADDRESS, "health").await;
     let mut connections = JoinSet::new();
     loop {
         tokio::select! {

@@ -37,7 +37,7 @@ use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use serde_json::{Value, json};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 use tracing::Instrument;
 use wheelhouse_access::authn::x509::Verified;
@@ -66,8 +66,6 @@ use volume_stats::VolumeStats;
 const MAX_CONNECTIONS: usize = 512;
 /// For the handshake, and for the headers of a request; a client that opens a connection must say something.
 const SPEAK: Duration = Duration::from_secs(30);
-/// Between attempts at a port that somebody else has.
-const BIND_RETRY: Duration = Duration::from_secs(5);
 /// For a command of `/run`; upstream's timeout of calls to the runtime.
 const COMMAND: Duration = Duration::from_secs(120);
 /// A manager that has not gone round for so long hangs; upstream's least.
@@ -168,15 +166,7 @@ impl Server {
         let state = self.0;
         let address = SocketAddr::new(state.config.bind_address, state.config.port);
         let mut stop = state.tasks.stop_signal();
-        let listener = loop {
-            match TcpListener::bind(address).await {
-                Ok(listener) => break listener,
-                Err(error) => tracing::warn!(%address, %error, "failed to bind the kubelet port; retrying"),
-            }
-            if stop.or(tokio::time::sleep(BIND_RETRY)).await.is_none() {
-                return;
-            }
-        };
+        let Some(listener) = stop.or(accept::listen_when_free(address, "kubelet")).await else { return };
         let config = match tls::api_server_config(certificate, &[b"http/1.1"]) {
             Ok(config) => config,
             Err(error) => return tracing::error!(error = &error as &dyn std::error::Error, "failed to configure the kubelet's TLS"),
