@@ -31,7 +31,8 @@ pub fn saved_certificates(saved: &[u8]) -> Result<String, SavedCertificatesError
     let text = text::decode_lossy(saved);
     // A marker need not start its line, because `cat` may have joined files of any origin.
     let is_comment = |start: usize| text[..start].rsplit(['\n', '\r']).next().is_some_and(|line| line.trim_start().starts_with('#'));
-    let starts: Vec<usize> = text.match_indices(CERTIFICATE_START).map(|(start, _)| start).collect();
+    let is_quoted = |start: usize| text[start + CERTIFICATE_START.len()..].starts_with(|next: char| !next.is_whitespace());
+    let starts: Vec<usize> = text.match_indices(CERTIFICATE_START).map(|(start, _)| start).filter(|start| !is_quoted(*start)).collect();
     let ends = starts.iter().skip(1).copied().chain([text.len()]);
     let mut plain = String::new();
     for (index, (&start, end)) in starts.iter().zip(ends).enumerate().filter(|(_, (start, _))| !is_comment(**start)) {
@@ -125,6 +126,7 @@ mod tests {
         assert_eq!(saved_certificates(&certificates_from_pem(&whole)[0]), Err(Der));
         assert_eq!(saved_certificates(b"\xef\xbb\xbf\r\n"), Err(Empty));
         assert_eq!(saved_certificates(encode("PRIVATE KEY", b"key").as_bytes()), Err(Missing));
+        assert_eq!(saved_certificates(serde_json::json!({"ca": whole}).to_string().as_bytes()), Err(Missing));
         assert_eq!(saved_certificates(format!("{whole}{}{whole}", &whole[..100]).as_bytes()), Err(Damaged(2)));
     }
 
