@@ -74,5 +74,8 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
 
 /// A client of the system cluster, with a connection of its own.
 fn connect(kubeconfig: &Path) -> Result<Client, KubeconfigError> {
-    Ok(client_of_file(kubeconfig)?.user_agent("wheelhouse-api").traced(wheelhouse_runtime::trace_context::current).patient(PATIENCE))
+    Ok(client_of_file(kubeconfig)?
+        .component_agent("wheelhouse-api", env!("CARGO_PKG_VERSION"))
+        .traced(wheelhouse_runtime::trace_context::current)
+        .patient(PATIENCE))
 }

@@ -2,8 +2,11 @@
 
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
+
 /// A release such as 0.5.0. A development build counts as the release that it precedes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
 pub struct Release([u32; 3]);
 
 impl Release {
@@ -15,6 +18,26 @@ impl Release {
     pub fn parse(version: &str) -> Option<Self> {
         let numbers: Option<Vec<u32>> = version.split([' ', '-', '+', '~']).next()?.split('.').map(|number| number.parse().ok()).collect();
         numbers?.try_into().ok().map(Self)
+    }
+}
+
+/// The refusal of a program of the service that is older than [`Release::PREVIOUS`]. `program` is a phrase such as `host b`.
+pub fn too_old(program: &str, version: &str) -> String {
+    let (current, previous) = (Release::CURRENT, Release::PREVIOUS);
+    format!("{program} runs Wheelhouse {version}, which cannot run beside {current}; upgrade it to {previous} or {current}")
+}
+
+impl TryFrom<String> for Release {
+    type Error = String;
+
+    fn try_from(version: String) -> Result<Self, String> {
+        Self::parse(&version).ok_or_else(|| format!("{version:?} is not a release such as {}", Self::CURRENT))
+    }
+}
+
+impl From<Release> for String {
+    fn from(release: Release) -> Self {
+        release.to_string()
     }
 }
 

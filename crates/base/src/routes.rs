@@ -1,7 +1,7 @@
 //! What a host tells endpoints and other hosts: the wire form of the routes stream.
 //!
-//! The stream runs on the peers port under the protocol name [`ALPN`]: JSON lines, each the whole truth of one host, pushed on every change; an empty
-//! line at least every [`BEAT`] says that the host is alive.
+//! The stream runs on the peers port under the protocol name [`ALPN`]: JSON lines. The first is a host's whole state, and the others are its changes. An
+//! empty line at least every [`BEAT`] says that the host is alive.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,7 +11,10 @@ use serde::{Deserialize, Serialize};
 use crate::{ClusterId, HostName, ReplicaId};
 
 /// The protocol name on the peers port.
-pub const ALPN: &[u8] = b"wheelhouse-routes/1";
+pub const ALPN: &[u8] = b"wheelhouse-routes/2";
+
+/// An endpoint also offers this name, followed by its release. No host selects it.
+pub const RELEASE_ALPN_PREFIX: &str = "wheelhouse-release/";
 
 /// How often a host writes at least.
 pub const BEAT: Duration = Duration::from_secs(1);
@@ -22,7 +25,7 @@ pub const SILENCE: Duration = Duration::from_secs(5);
 /// The longest line: some 50,000 replicas.
 pub const MAX_LINE: usize = 8 * 1024 * 1024;
 
-/// One line of the stream. To a build that knows only [`HostRoutes`], it is that.
+/// The first line of the stream.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RoutesLine {
     #[serde(flatten)]

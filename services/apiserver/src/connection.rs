@@ -141,9 +141,13 @@ async fn serve(server: Arc<ApiServer>, io: BoxStream, info: ConnectionInfo) {
     let service = service_fn(move |request: Request<hyper::body::Incoming>| {
         let responses = Arc::clone(&responses);
         let (server, origin, unable) = (Arc::clone(&server), Origin::Network(Arc::clone(&info)), Arc::clone(&unable));
+        let watched = info.user_agent.as_ref().and_then(|_| Some((Arc::clone(&info), request.headers().get(http::header::USER_AGENT)?.clone())));
         // Boxed, since hyper sends an answer from where it was made: a watch would keep the room of all that a request may need.
         Box::pin(async move {
             let response = server.handle(origin, request).await;
+            if let Some((info, user_agent)) = watched {
+                info.note_user_agent(&user_agent);
+            }
             if is_unable(response.status()) {
                 unable.notify_one();
             }

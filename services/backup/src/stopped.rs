@@ -120,7 +120,7 @@ impl Checker<'_> {
         if archiving::failure(&cluster).is_none() && !rota.is_due(id, Some(reported)) {
             return Ok(());
         }
-        let end = self.inspect(id, &owner, &cluster.whole_spec(), cluster.settings(), secret).await?;
+        let end = self.inspect(id, &owner, &cluster.spec, cluster.settings(), secret).await?;
         let is_whole = end.is_some_and(|end| end >= reported);
         // Release 0.3.0 left the load to the resume.
         let is_unloaded = end.is_some_and(|end| end > reported)

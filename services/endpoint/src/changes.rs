@@ -1,15 +1,10 @@
-//! Version 2 of the routes stream: one whole [`RoutesLine`], and then a [`RoutesChange`] for each change.
-//!
-//! Endpoints offer both versions in the TLS handshake, and hosts prefer this one. In version 1, every line is whole. Beats are the same in both.
+//! The lines of the routes stream: one whole [`RoutesLine`], and then a [`RoutesChange`] for each change.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use wheelhouse_base::routes::{HostRoutes, KnownHost, ReplicaRoute, RoutesLine};
 use wheelhouse_base::{ClusterId, ReplicaId};
-
-/// The protocol name on the peers port.
-pub const ALPN: &[u8] = b"wheelhouse-routes/2";
 
 /// The number of nodes in each large cluster.
 pub(crate) type Nodes = BTreeMap<ClusterId, u64>;

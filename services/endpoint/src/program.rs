@@ -5,7 +5,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use tokio::net::TcpListener;
-use wheelhouse_base::routes::ALPN;
+use wheelhouse_base::release::Release;
+use wheelhouse_base::routes::{ALPN, RELEASE_ALPN_PREFIX};
 use wheelhouse_pki::CertificateInfo;
 use wheelhouse_runtime::handover::Handover;
 use wheelhouse_runtime::status_server::{self, Page};
@@ -14,7 +15,7 @@ use wheelhouse_runtime::{CertificateFiles, Metrics, Tasks, certificate_expiry, s
 use crate::config::Config;
 use crate::listener::{self, Endpoint, Limits};
 use crate::metrics::EndpointMetrics;
-use crate::{changes, cluster_addresses, status, streams};
+use crate::{cluster_addresses, status, streams};
 
 /// What is left after the drain is closed; the tasks themselves need no time.
 const GRACE: Duration = Duration::from_secs(1);
@@ -41,7 +42,8 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     };
     let files = CertificateFiles { certificate: config.credentials.join("tls.crt"), key: config.credentials.join("tls.key") };
     let identity = files.load().context("--credentials")?;
-    let tls = tls::client_config(&credential("ca.crt")?, Some(identity.clone()), &[changes::ALPN, ALPN])?;
+    let release = format!("{RELEASE_ALPN_PREFIX}{}", Release::CURRENT);
+    let tls = tls::client_config(&credential("ca.crt")?, Some(identity.clone()), &[ALPN, release.as_bytes()])?;
     let table = streams::load(&config.data_dir)?;
     anyhow::ensure!(
         table.hosts().next().is_some() || !config.hosts.is_empty(),

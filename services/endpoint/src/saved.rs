@@ -2,8 +2,6 @@
 //!
 //! `routes.json` is a whole table. `routes.journal` has the edits since, one a line, after a line with the hash of that table. The table is
 //! rewritten when the journal would outgrow it, so on average an edit costs twice its size.
-//!
-//! Earlier builds know only `routes.json`, so it is also rewritten at a shutdown. If they rewrite it, the hash differs and the journal is ignored.
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -77,7 +75,7 @@ impl Saver {
     }
 
     /// Makes the next save write the whole table.
-    pub fn end_journal(&self) {
+    fn end_journal(&self) {
         self.unsaved.lock().set_room(None);
     }
 

@@ -18,7 +18,6 @@ use wheelhouse_base::HostName;
 use wheelhouse_base::routes::{BEAT, MAX_LINE, RoutesLine, SILENCE, peers_server_name};
 use wheelhouse_runtime::Tasks;
 
-use crate::changes;
 use crate::listener::Endpoint;
 use crate::saved::{self, FILE, Saver};
 use crate::table::{Edit, Outcome, Table};
@@ -107,17 +106,11 @@ pub fn run(tasks: &Tasks, endpoint: Arc<Endpoint>, tls: Arc<ClientConfig>, seeds
 
     let mut stop = tasks.stop_signal();
     tasks.spawn("table-keeper", async move {
-        let mut has_saved = false;
         while stop.or(changed.notified()).await.is_some() {
             save(&saver, &endpoint).await;
-            has_saved = true;
             stop.or(tokio::time::sleep(SAVE_PAUSE)).await;
         }
-        // The next process may be an earlier build, which does not read the journal.
-        if has_saved {
-            saver.end_journal();
-            save(&saver, &endpoint).await;
-        }
+        save(&saver, &endpoint).await;
     });
     Ok(())
 }
@@ -196,7 +189,6 @@ impl Follow {
             self.connector.connect(self.server_name.clone(), tcp).await
         };
         let stream = timeout(CONNECT_TIME, connecting).await.map_err(|_| io::ErrorKind::TimedOut)??;
-        let sends_changes = stream.get_ref().1.alpn_protocol() == Some(changes::ALPN);
         let mut incarnation = String::new();
         let mut reader = BufReader::new(stream);
         let mut line = Vec::new();
@@ -210,7 +202,7 @@ impl Follow {
             if line.len() == 1 {
                 continue;
             }
-            if let Some(host) = host.as_ref().filter(|_| sends_changes) {
+            if let Some(host) = host.as_ref() {
                 let change = serde_json::from_slice(&line).map_err(io::Error::other)?;
                 self.take(host, |table| table.take_change(host, &incarnation, change)).await?;
             } else {

@@ -13,7 +13,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 use wheelhouse_base::routes::{ALPN, HostRoutes, KnownHost, ReplicaRoute, RoutesLine, peers_server_name};
 use wheelhouse_base::{Clock, ClusterId, ReplicaId, SystemClock};
-use wheelhouse_endpoint::changes::{self, Encoder};
+use wheelhouse_endpoint::changes::Encoder;
 use wheelhouse_endpoint::listener::{self, Endpoint, Limits};
 use wheelhouse_endpoint::metrics::EndpointMetrics;
 use wheelhouse_endpoint::streams;
@@ -75,25 +75,21 @@ impl World {
 
     /// A host's routes stream; what is sent into the channel is pushed to the endpoint.
     async fn host(&self, name: &str, clients: SocketAddr) -> Host {
-        self.host_with(name, clients, &[ALPN]).await
-    }
-
-    async fn host_with(&self, name: &str, clients: SocketAddr, protocols: &[&[u8]]) -> Host {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let peers = listener.local_addr().unwrap().to_string();
         let known = KnownHost { name: name.parse().unwrap(), clients: clients.to_string(), peers: peers.clone() };
         let (push, updates) = tokio::sync::watch::channel(report(&known, true, vec![known.clone()]));
-        let config = tls::peer_server_config(self.identity(&peers_server_name(BASE)), &self.authority.certificate_pem(), protocols).unwrap();
+        let config = tls::peer_server_config(self.identity(&peers_server_name(BASE)), &self.authority.certificate_pem(), &[ALPN]).unwrap();
         let (acceptor, inner) = (TlsAcceptor::from(config), self.tasks.clone());
         self.tasks.spawn("host", async move {
             while let Ok((stream, _)) = listener.accept().await {
                 let (acceptor, mut updates) = (acceptor.clone(), updates.clone());
                 inner.spawn("host-stream", async move {
                     let Ok(mut stream) = acceptor.accept(stream).await else { return };
-                    let mut encoder = (stream.get_ref().1.alpn_protocol() == Some(changes::ALPN)).then(Encoder::default);
+                    let mut encoder = Encoder::default();
                     loop {
                         let now = RoutesLine { routes: updates.borrow_and_update().clone(), nodes: [].into() };
-                        let mut line = encoder.as_mut().map_or_else(|| serde_json::to_vec(&now), |encoder| encoder.encode(now.clone())).unwrap();
+                        let mut line = encoder.encode(now).unwrap();
                         line.push(b'\n');
                         if stream.write_all(&line).await.is_err() || stream.flush().await.is_err() || updates.changed().await.is_err() {
                             return;
@@ -113,7 +109,7 @@ impl World {
         let endpoint = Endpoint::new(BASE.to_owned(), streams::load(data).unwrap(), limits, EndpointMetrics::new(Metrics::default()));
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
-        let tls = tls::client_config(&self.authority.certificate_pem(), Some(self.identity("endpoint")), &[changes::ALPN, ALPN]).unwrap();
+        let tls = tls::client_config(&self.authority.certificate_pem(), Some(self.identity("endpoint")), &[ALPN]).unwrap();
         streams::run(&self.tasks, Arc::clone(&endpoint), tls, vec![seed.known.peers.clone()], data.to_owned()).unwrap();
         listener::serve(&self.tasks, &self.tasks, Arc::clone(&endpoint), listener);
         (endpoint, address)
@@ -333,9 +329,9 @@ async fn series_of_a_cluster_go_with_its_last_replica() {
 }
 
 #[tokio::test]
-async fn hosts_of_both_versions_fill_one_table_and_a_shutdown_saves_it_whole() {
+async fn two_hosts_fill_one_table_and_a_shutdown_saves_it() {
     let (world, data) = (World::new(), tempfile::tempdir().unwrap());
-    let new = world.host_with("a", world.replica("a").await, &[changes::ALPN, ALPN]).await;
+    let new = world.host("a", world.replica("a").await).await;
     let old = world.host("b", world.replica("b").await).await;
     let (endpoint, _) = world.endpoint(&new, data.path()).await;
     until("the table is on disk", || streams::load(data.path()).is_ok_and(|table| table.knows(&cluster()))).await;
@@ -349,14 +345,13 @@ async fn hosts_of_both_versions_fill_one_table_and_a_shutdown_saves_it_whole() {
     }
     until("both changes have arrived", || added.iter().all(|cluster| endpoint.table.read().has_ready_replica(cluster))).await;
     world.tasks.stop(Duration::from_secs(1)).await;
-    let whole = || serde_json::from_slice::<wheelhouse_endpoint::table::Table>(&std::fs::read(data.path().join("routes.json")).unwrap()).unwrap();
-    until("an earlier build would find both", || whole().clusters().eq(added.iter().rev())).await;
+    until("the next process would find both", || streams::load(data.path()).unwrap().clusters().eq(added.iter().rev())).await;
 }
 
 #[tokio::test]
 async fn a_host_that_has_left_is_no_longer_called() {
     let (world, data) = (World::new(), tempfile::tempdir().unwrap());
-    let a = world.host_with("a", world.replica("a").await, &[changes::ALPN]).await;
+    let a = world.host("a", world.replica("a").await).await;
     let (endpoint, _) = world.endpoint(&a, data.path()).await;
     until("the host is known", || endpoint.table.read().fresh_hosts() == 1).await;
     let tasks = world.tasks.running();

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use wheelhouse_base::ClusterId;
 use wheelhouse_kinds::fleet::account_settings::PLURAL as SETTINGS;
 use wheelhouse_kinds::fleet::cluster::{ClusterSpec, DEFAULT_REPLICAS, FINALIZER, Member};
+use wheelhouse_kinds::fleet::level::{self, ServiceLevel};
 use wheelhouse_kinds::fleet::{Cluster, GROUP, Object, SYSTEM_NAMESPACE, audit_policy, destinations, meter, notification};
 use wheelhouse_tenant_types::agent_offer;
 
@@ -154,6 +155,7 @@ pub fn system_cluster() -> Vec<Wanted> {
                 {"apiGroups": [GROUP], "resources": ["*"], "verbs": all},
                 {"apiGroups": [""], "resources": ["namespaces", "secrets", "events"], "verbs": all},
                 {"apiGroups": [""], "resources": ["configmaps"], "verbs": ["create", "delete"]},
+                {"apiGroups": [""], "resources": ["configmaps"], "resourceNames": [level::NAME], "verbs": ["patch"]},
                 {"apiGroups": ["events.k8s.io"], "resources": ["events"], "verbs": all},
                 {"apiGroups": ["rbac.authorization.k8s.io"], "resources": ["roles", "rolebindings"], "verbs": all},
                 // They hand out access to bundles and to tenants' namespaces, which they do not have themselves.
@@ -182,11 +184,11 @@ pub fn system_cluster() -> Vec<Wanted> {
                 {"apiGroups": [GROUP], "resources": ["clusters", "nodegroups"], "verbs": ["get", "list", "watch"]},
                 settings_rule,
                 {"apiGroups": [GROUP], "resources": [meter::PLURAL], "verbs": ["get"]},
-                // They list the minors that are offered.
                 {"apiGroups": [GROUP], "resources": ["hosts"], "verbs": ["get", "list"]},
                 {"apiGroups": [""], "resources": ["namespaces"], "verbs": ["get", "list", "watch", "create"]},
                 {"apiGroups": [""], "resources": ["secrets"], "verbs": ["get"]},
                 {"apiGroups": [""], "resources": ["configmaps"], "resourceNames": [agent_offer::NAME], "verbs": ["get"]},
+                {"apiGroups": [""], "resources": ["configmaps"], "resourceNames": [level::NAME], "verbs": ["get"]},
                 {"apiGroups": ["coordination.k8s.io"], "resources": ["leases"], "verbs": ["get", "list"]},
                 {"apiGroups": [""], "resources": ["users", "groups"], "verbs": ["impersonate"]},
                 {"apiGroups": ["rbac.authorization.k8s.io"], "resources": ["rolebindings"], "verbs": ["get", "create"]},
@@ -195,6 +197,13 @@ pub fn system_cluster() -> Vec<Wanted> {
         ),
         binding(API_ROLE, API_ROLE, user(TENANT_API_USER)),
     ]
+}
+
+/// The service's first level.
+pub fn level(first: ServiceLevel) -> Wanted {
+    let metadata = json!({"name": level::NAME, "namespace": SYSTEM_NAMESPACE});
+    let object = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": first.data()});
+    Wanted { resource: ("", "v1", "configmaps"), namespace: SYSTEM_NAMESPACE, object }
 }
 
 /// On a role that keeps the rules that it has, as upstream reads it.

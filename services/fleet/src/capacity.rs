@@ -22,7 +22,7 @@ pub const REPLICA_BYTES: u64 = 2 * SMALL_CLUSTER_BYTES;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Machine {
-    /// The process that reported. An older build leaves the annotation behind, but changes `status.incarnation`.
+    /// The process that reported. A report counts only while this equals `status.incarnation`.
     pub incarnation: String,
     pub version: String,
     pub memory_bytes: u64,
@@ -43,7 +43,7 @@ pub struct Machine {
 }
 
 impl Machine {
-    /// The last report of the host's running build. `None` for a build that does not report.
+    /// The last report of the host's running build.
     pub fn of(host: &Host) -> Option<Self> {
         let machine = MACHINE.get(&host.metadata)?;
         (machine.incarnation == host.status.as_ref()?.incarnation).then_some(machine)

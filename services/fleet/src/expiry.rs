@@ -13,7 +13,7 @@ use wheelhouse_kinds::plan::{Operation, Plan};
 use wheelhouse_kinds::reconciler::{Context, Reconciler, Trigger};
 use wheelhouse_kinds::view::{Key, ObjectChange, View};
 
-use crate::names::{ACCOUNT_SETTINGS, API_KEYS, NAMESPACES};
+use crate::names::{ACCOUNT_SETTINGS, API_KEYS};
 
 /// An upgrade adds rules to stored roles, but no subjects to stored bindings. So these act as a controller that every release has.
 pub(crate) const SERVICE_ACCOUNT: &str = "fleet-tenant-controller";
@@ -60,7 +60,7 @@ fn stored_key(view: &View, settings: &Key, revoked: &Revoked) -> Option<Key> {
     view.record(&API_KEYS, &key).map(|_| key)
 }
 
-/// Drops the entries of `revoked` whose tokens have expired, and deletes settings that have outlived their account.
+/// Drops the entries of `revoked` whose tokens have expired.
 pub struct SettingsReconciler;
 
 impl Reconciler for SettingsReconciler {
@@ -85,11 +85,6 @@ impl Reconciler for SettingsReconciler {
     fn reconcile(&self, key: &Key, view: &View, cx: &Context<'_>, (): &mut ()) -> Plan {
         let mut plan = Plan::default();
         let Some(settings) = view.get::<AccountSettings>(&key.namespace, &key.name).filter(|settings| !settings.is_deleting()) else { return plan };
-        // The namespace controller of an older build does not know the kind, and leaves the object behind.
-        if view.record(&NAMESPACES, &Key::cluster(key.namespace.clone())).is_none() {
-            plan.operations.push(Operation::delete::<AccountSettings>(&settings.metadata));
-            return plan;
-        }
         let is_needed = |revoked: &&Revoked| cx.now < sweep_after(revoked.ends_at()) || stored_key(view, key, revoked).is_some();
         let kept: Vec<&Revoked> = settings.spec.revoked.iter().filter(is_needed).collect();
         plan.requeue_at = kept.iter().map(|revoked| sweep_after(revoked.ends_at())).min().map(|at| at.max(sweep_after(cx.now)));
@@ -132,7 +127,6 @@ mod tests {
     /// An account with the key `stays`, and these keys revoked at these seconds.
     fn account(revoked: &[(&str, i64)]) -> (View, ObjectChange) {
         let mut view = View::default();
-        put(&mut view, NAMESPACES, Key::cluster("tenant-t"), &json!({}));
         put(&mut view, API_KEYS, of("stays"), &json!({}));
         let revoked: Vec<Revoked> = revoked.iter().map(|(key, at)| Revoked { key: (*key).into(), at: api_time(Timestamp::from_secs(*at)) }).collect();
         let change = put(&mut view, ACCOUNT_SETTINGS, of(NAME), &json!({"revoked": revoked}));
@@ -198,14 +192,5 @@ mod tests {
         assert_eq!(outcome(&SettingsReconciler, &view, &of(NAME), 1019), json!(["nothing", 1020]));
         assert_eq!(outcome(&SettingsReconciler, &view, &of(NAME), 1020), json!([["c"], 1080]));
         assert_eq!(outcome(&SettingsReconciler, &view, &of(NAME), 1080), json!([[], null]));
-    }
-
-    #[test]
-    fn settings_without_a_namespace_are_deleted() {
-        let (mut view, _) = account(&[]);
-        let orphan = Key::new("tenant-gone", NAME);
-        put(&mut view, ACCOUNT_SETTINGS, orphan.clone(), &json!({}));
-        assert_eq!(outcome(&SettingsReconciler, &view, &orphan, 0), json!(["delete", null]));
-        assert_eq!(outcome(&SettingsReconciler, &view, &of(NAME), 0), json!(["nothing", null]));
     }
 }

@@ -1,7 +1,6 @@
 //! Hosts as placement sees them, out of their objects.
 
 use wheelhouse_base::{HostName, Timestamp};
-use wheelhouse_kinds::fleet::cluster::VERSIONS;
 use wheelhouse_kinds::fleet::conditions::{self, ARCHIVE_MISSING, MEMORY_PRESSURE, READY, reason};
 use wheelhouse_kinds::fleet::host::HostStatus;
 use wheelhouse_kinds::fleet::{Host, conditions::since};
@@ -18,20 +17,6 @@ pub const CLOCK_SKEW: &str = "ClockSkew";
 /// Every host with a valid name.
 pub fn hosts(view: &View) -> Vec<HostFacts> {
     view.list::<Host>(None).filter_map(|host| facts(&host)).collect()
-}
-
-/// Like [`hosts`], for a cluster that needs these minors. A host that lacks one keeps its replicas, and takes no new one.
-pub fn hosts_for(view: &View, minors: &[&str]) -> Vec<HostFacts> {
-    let suited = |host: &Host| {
-        let facts = facts(host)?;
-        let offers_all = minors.iter().all(|minor| host.offers(minor));
-        Some(if offers_all {
-            facts
-        } else {
-            HostFacts { takes_replicas: false, may_return: false, reason: "without this Kubernetes version", ..facts }
-        })
-    };
-    view.list::<Host>(None).filter_map(|host| suited(&host)).collect()
 }
 
 /// `None` for a host that does not exist.
@@ -89,7 +74,6 @@ pub(crate) fn replica_capacity(status: &HostStatus) -> i64 {
 
 /// Whether a change of a host can change any placement: heartbeats and counts cannot.
 pub fn matters(old: Option<&Host>, new: Option<&Host>) -> bool {
-    let telling =
-        |host: &Host| (facts(host).map(|f| HostFacts { load: 0, ..f }), VERSIONS.iter().map(|minor| host.offers(minor)).collect::<Vec<_>>());
+    let telling = |host: &Host| facts(host).map(|f| HostFacts { load: 0, ..f });
     old.map(telling) != new.map(telling)
 }

@@ -1,8 +1,7 @@
-//! The reconciler that removes audit policies, destinations, notifications and meters once they have no use.
+//! The reconciler that removes audit policies, destinations and meters once they have no use.
 //!
 //! | Object | Goes |
 //! |---|---|
-//! | All but a Meter | When its namespace is gone. The namespace controller of an older build does not know the kind, and leaves it behind |
 //! | AuditPolicy | When its cluster is gone and cannot be undeleted. An owner reference would lose it at the deletion |
 //! | A removed destination, with its secrets | When it has had its last events |
 //! | Meter | `KEPT_MONTHS` after its month |
@@ -19,7 +18,7 @@ use wheelhouse_kinds::reconciler::{Context, Reconciler, Trigger};
 use wheelhouse_kinds::view::{Key, ObjectChange, Record, View};
 
 use crate::cluster::custody::DELETED_AT_LABEL;
-use crate::names::{AUDIT_POLICIES, CLUSTERS, CONFIG_MAPS, DESTINATIONS, METERS, NAMESPACES, NOTIFICATIONS, SECRETS, bundle_name};
+use crate::names::{AUDIT_POLICIES, CLUSTERS, CONFIG_MAPS, DESTINATIONS, METERS, SECRETS, bundle_name};
 
 pub struct LeftoverReconciler;
 
@@ -40,7 +39,7 @@ impl Reconciler for LeftoverReconciler {
 
     fn triggers(&self) -> Vec<Trigger> {
         let removals = [CLUSTERS, CONFIG_MAPS].map(|resource| Trigger { resource, keys: policy_of_removed });
-        [AUDIT_POLICIES, DESTINATIONS, NOTIFICATIONS, METERS].map(Trigger::itself).into_iter().chain(removals).collect()
+        [AUDIT_POLICIES, DESTINATIONS, METERS].map(Trigger::itself).into_iter().chain(removals).collect()
     }
 
     fn reconcile(&self, key: &Key, view: &View, cx: &Context<'_>, (): &mut ()) -> Plan {
@@ -52,12 +51,6 @@ impl Reconciler for LeftoverReconciler {
                 expiry if cx.now < expiry => plan.requeue_at = Some(expiry),
                 _ => plan.operations.extend(delete(meter)),
             }
-        }
-        if view.record(&NAMESPACES, &Key::cluster(key.namespace.clone())).is_none() {
-            for resource in [AUDIT_POLICIES, DESTINATIONS, NOTIFICATIONS] {
-                plan.operations.extend(view.record(&resource, key).and_then(|orphan| delete(orphan)));
-            }
-            return plan;
         }
         if let Some(policy) = view.record(&AUDIT_POLICIES, key)
             && !key.name.parse::<ClusterId>().is_ok_and(|id| exists_or_may_return(view, &key.namespace, &id))
@@ -117,12 +110,6 @@ mod tests {
     use super::*;
     use crate::testing::{plan_at, put, remove};
 
-    fn account() -> View {
-        let mut view = View::default();
-        put(&mut view, NAMESPACES, &json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "tenant-t"}}));
-        view
-    }
-
     /// What the plan does, and the second at which it wants to run again.
     fn outcome(view: &View, key: &Key, second: i64) -> Value {
         let plan = plan_at(&LeftoverReconciler, key, view, Timestamp::from_secs(second), &mut ());
@@ -137,7 +124,7 @@ mod tests {
 
     #[test]
     fn policy_stays_while_its_cluster_can_be_undeleted_and_a_namesake_does_not_keep_it() {
-        let (mut view, mut shop) = (account(), Cluster::new("Cluster", "tenant-t", "shop", ClusterSpec::default()));
+        let (mut view, mut shop) = (View::default(), Cluster::new("Cluster", "tenant-t", "shop", ClusterSpec::default()));
         let (id, offer) = (shop.cluster_id(), DeletedCluster::of(&shop, Timestamp::default()).config_map("tenant-t"));
         let key = Key::new("tenant-t", id.as_str());
         put(&mut view, AUDIT_POLICIES, &json!(AuditPolicy::of("t", &id, AuditPolicySpec::default())));
@@ -156,20 +143,19 @@ mod tests {
     }
 
     #[test]
-    fn removed_destination_goes_after_an_hour_and_all_go_with_the_namespace() {
-        let (mut view, mut all, key) = (account(), Destinations::empty("t"), Key::new("tenant-t", NAME));
+    fn removed_destination_goes_after_an_hour() {
+        let (mut view, mut all, key) = (View::default(), Destinations::empty("t"), Key::new("tenant-t", NAME));
         for (name, removed) in [("old", Some(Timestamp::from_secs(100))), ("live", None)] {
             all.spec.destinations.push(Destination { name: name.into(), removed, ..Destination::default() });
         }
         put(&mut view, DESTINATIONS, &json!(all));
         assert_eq!([3699, 3700].map(|second| outcome(&view, &key, second)), [json!(["nothing", 3700]), json!([["live"], null])]);
-        remove(&mut view, NAMESPACES, Key::cluster("tenant-t"));
-        assert_eq!(outcome(&view, &key, 0), json!(["delete", null]));
     }
 
     #[test]
     fn meter_is_kept_for_thirteen_more_months() {
-        let (mut view, meter) = (account(), Meter::of(MeterSpec { tenant: "t".into(), month: "2027-01".parse().unwrap(), ..MeterSpec::default() }));
+        let (mut view, meter) =
+            (View::default(), Meter::of(MeterSpec { tenant: "t".into(), month: "2027-01".parse().unwrap(), ..MeterSpec::default() }));
         put(&mut view, METERS, &json!(meter));
         let (key, expiry) = (Key::new(SYSTEM_NAMESPACE, meter.name()), "2028-03".parse::<Month>().unwrap().start().as_secs());
         assert_eq!([expiry - 1, expiry].map(|second| outcome(&view, &key, second)), [json!(["nothing", expiry]), json!(["delete", null])]);

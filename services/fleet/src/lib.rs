@@ -22,6 +22,7 @@ mod import;
 pub mod key_pool;
 mod leaders;
 pub mod leftovers;
+mod level;
 pub mod meter;
 pub mod names;
 pub mod node_group_access;
@@ -57,5 +58,6 @@ pub fn reconcilers(settings: cluster::Settings) -> Vec<Arc<dyn AnyReconciler>> {
         Arc::new(meter::MeterReconciler),
         Arc::new(tombstones::TombstoneReconciler { patience }),
         Arc::new(leaders::LeaderReconciler { patience }),
+        Arc::new(level::LevelReconciler),
     ]
 }

@@ -26,6 +26,7 @@ use crate::connections::allowed_addresses::{self, AddressGate};
 use crate::connections::handshakes::Handshakes;
 use crate::connections::revocation;
 use crate::etcd::EtcdAccess;
+use crate::older_programs::OlderPrograms;
 
 /// The PROXY header comes with the first segment, the handshake within a few round trips of the client.
 const HANDSHAKE: Duration = Duration::from_secs(10);
@@ -53,15 +54,19 @@ pub struct Served {
 /// Every replica that runs here, by cluster. It is one of each, but for the moment in which a replica comes back to a host that its predecessor has
 /// not left. Clones share it.
 #[derive(Clone, Default)]
-pub struct Serving(Arc<RwLock<HashMap<ClusterId, Vec<Served>>>>, Arc<AtomicBool>);
+pub struct Serving {
+    replicas: Arc<RwLock<HashMap<ClusterId, Vec<Served>>>>,
+    is_avoided: Arc<AtomicBool>,
+    pub(crate) older_programs: OlderPrograms,
+}
 
 impl Serving {
     pub fn insert(&self, cluster: ClusterId, served: Served) {
-        self.0.write().entry(cluster).or_default().push(served);
+        self.replicas.write().entry(cluster).or_default().push(served);
     }
 
     pub fn remove(&self, replica: &GroupId) {
-        let mut all = self.0.write();
+        let mut all = self.replicas.write();
         if let Some(served) = all.get_mut(&replica.cluster) {
             served.retain(|served| served.replica != replica.replica);
             if served.is_empty() {
@@ -71,7 +76,7 @@ impl Serving {
     }
 
     pub fn set_ready(&self, replica: &GroupId, ready: bool) {
-        let mut all = self.0.write();
+        let mut all = self.replicas.write();
         let served = all.get_mut(&replica.cluster).into_iter().flatten().find(|served| served.replica == replica.replica);
         if let Some(served) = served {
             served.ready = ready;
@@ -80,12 +85,12 @@ impl Serving {
 
     /// While it is set, no cluster counts as ready, so that other hosts use the system API elsewhere.
     pub(crate) fn set_avoided(&self, is_avoided: bool) {
-        self.1.store(is_avoided, Ordering::Relaxed);
+        self.is_avoided.store(is_avoided, Ordering::Relaxed);
     }
 
     /// The newest one that is ready, or the newest.
     fn get(&self, cluster: &ClusterId) -> Option<Served> {
-        self.0.read().get(cluster)?.iter().max_by_key(|served| (served.ready, served.replica)).cloned()
+        self.replicas.read().get(cluster)?.iter().max_by_key(|served| (served.ready, served.replica)).cloned()
     }
 
     /// The server of a cluster, ready or not.
@@ -94,7 +99,7 @@ impl Serving {
     }
 
     pub fn ready_cluster(&self, cluster: &ClusterId) -> Option<Arc<ApiServer>> {
-        self.get(cluster).filter(|served| served.ready && !self.1.load(Ordering::Relaxed)).map(|served| served.server)
+        self.get(cluster).filter(|served| served.ready && !self.is_avoided.load(Ordering::Relaxed)).map(|served| served.server)
     }
 }
 
@@ -152,10 +157,10 @@ async fn begin(mut stream: TcpStream, serving: &Serving, base_domain: &str) -> i
     let client: SocketAddr = header.client.unwrap_or(here);
     let mut hello = LazyConfigAcceptor::new(Acceptor::default(), stream).await?;
     let name = hello.client_hello().server_name().unwrap_or_default().to_ascii_lowercase();
-    let by_address = destination.filter(|_| name.is_empty()).and_then(|address| wheelhouse_pki::cluster_at(address, serving.0.read().keys()));
+    let by_address = destination.filter(|_| name.is_empty()).and_then(|address| wheelhouse_pki::cluster_at(address, serving.replicas.read().keys()));
     let wanted = target(&name, base_domain).or(by_address.map(|cluster| (cluster, Service::Api)));
-    let wanted = wanted.and_then(|(cluster, service)| Some((serving.get(&cluster)?, service)));
-    let (served, service) = wanted.ok_or_else(|| io::Error::other(format!("this host does not serve {name:?}")))?;
+    let wanted = wanted.and_then(|(cluster, service)| Some((serving.get(&cluster)?, service, cluster.is_system())));
+    let (served, service, is_system) = wanted.ok_or_else(|| io::Error::other(format!("this host does not serve {name:?}")))?;
     // A process on the endpoint's own machine, such as the tenant API, comes from the address that it dials.
     let is_local = destination == Some(client.ip());
     if !is_local && !served.addresses.admits(client.ip()) {
@@ -188,7 +193,10 @@ async fn begin(mut stream: TcpStream, serving: &Serving, base_domain: &str) -> i
         revocation::watch_ledger(&closer, &certificates[0], store, &served.tasks);
     }
     let budget = budget_for(certificates.first().map(Vec::as_slice));
-    let info = ConnectionInfo::new(client, certificates).traced(header.traceparent).closed_by(closer);
+    let mut info = ConnectionInfo::new(client, certificates).traced(header.traceparent).closed_by(closer);
+    if is_system {
+        served.tasks.spawn_until_stopped("client-release", serving.older_programs.clone().follow_client(info.watch_user_agent(), client.ip()));
+    }
     Ok(Connection { served, service, stream, info, wants_snapshots, budget })
 }
 

@@ -105,7 +105,7 @@ impl HostFile {
 #[serde(rename_all = "camelCase")]
 pub struct ReplicaFile {
     pub spec: ReplicaSpec,
-    /// Those that `spec` has no field for. An older build keeps them in `other`.
+    /// Those that `spec` has no field for.
     #[serde(default, skip_serializing_if = "ClusterSettings::is_empty")]
     pub(crate) settings: ClusterSettings,
     /// The ControlPlaneReplica's uid; empty for a founder's file that `init` wrote.

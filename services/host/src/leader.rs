@@ -27,6 +27,7 @@ use wheelhouse_kinds::core::node::reconcile::NodeIpamController;
 use wheelhouse_kinds::fleet::cluster::Member;
 use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
 use wheelhouse_kinds::fleet::cluster::settings::table::{HPA_SYNC_PERIOD, IPV6_CIDRS, POD_ENCRYPTION, SCHEDULER_SCORING};
+use wheelhouse_kinds::fleet::level::ServiceLevel;
 use wheelhouse_kinds::fleet::{Cluster, GROUP, SYSTEM_NAMESPACE, VERSION};
 use wheelhouse_kinds::reconciler::AnyReconciler;
 use wheelhouse_kinds::time::micro_time;
@@ -272,7 +273,10 @@ impl LeaderContext {
         if !self.is_system() {
             return ensure_all(&client, fleet::hosted_cluster()).await;
         }
+        // The Cluster is the last of a new service's first objects.
+        let is_new = !has_first_objects(&self.replica.store.snapshot(), &self.replica.id.cluster);
         ensure_all(&client, fleet::system_cluster()).await?;
+        ensure_all(&client, vec![fleet::level(if is_new { ServiceLevel::NEWEST } else { ServiceLevel::OLDEST })]).await?;
         // The keys before the Cluster: the fleet would make new ones for a cluster without.
         let bundle = self.wrapped_bundle()?;
         ensure(&client, ("", "v1", "secrets"), SYSTEM_NAMESPACE, &bundle).await?;
@@ -362,6 +366,7 @@ impl LeaderContext {
         } else {
             // Not in the system cluster, where access to Secrets must not yield the token of a fleet controller.
             reconcilers.push(Arc::new(TokenController { ca: self.replica.bundle().trusted_cas(), issuer: self.replica.server.token_issuer() }));
+            reconcilers.push(Arc::new(wheelhouse_fleet::agent_upgrade::outdated::OutdatedAgents));
         }
         match self.replica.bundle().authority() {
             Ok(authority) => {

@@ -31,6 +31,7 @@ mod limited_signing;
 pub mod membership;
 mod membership_checks;
 pub mod node_peers;
+pub mod older_programs;
 pub mod peer_calls;
 pub mod peers;
 pub mod plan;

@@ -143,9 +143,7 @@ impl PeerCalls {
             return Ok(open.clone());
         }
         let dialled = tokio::time::timeout(CONNECT_TIMEOUT, self.dial(host)).await.map_err(|_| unreachable("timed out connecting"))?;
-        let sender = dialled.map_err(|error| {
-            if crate::membership_checks::witness::is_unknown_protocol(&error) { CallError::OlderHost } else { unreachable(error) }
-        })?;
+        let sender = dialled.map_err(unreachable)?;
         *connection = Some(sender.clone());
         Ok(sender)
     }
@@ -259,7 +257,7 @@ mod tests {
         assert_eq!(exchange(sender.clone(), "/echo", &system, vec![0; 3 << 20].into()).await.unwrap(), "b system 3145728");
         let refusal = Refusal::new(StatusCode::CONFLICT, "not the leader");
         assert_eq!(exchange(sender.clone(), "/refuse", &system, Bytes::new()).await, Err(CallError::Refused(refusal)));
-        assert_eq!(exchange(sender, "/newer", &system, Bytes::new()).await, Err(CallError::OlderHost));
+        assert_eq!(exchange(sender, "/newer", &system, Bytes::new()).await, Err(Refusal::new(StatusCode::NOT_IMPLEMENTED, "unknown call").into()));
     }
 
     #[tokio::test]

@@ -3,8 +3,8 @@
 //! | protocol | who | what |
 //! |---|---|---|
 //! | `wheelhouse-raft/1` | hosts | frames between replicas |
-//! | `wheelhouse-routes/1` | endpoints, hosts | the routes stream |
-//! | `wheelhouse-routes/2` | endpoints, hosts | the same, with only the changes after its first line |
+//! | `wheelhouse-routes/2` | endpoints, hosts | the routes stream |
+//! | `wheelhouse-routes/1` | endpoints up to 0.4.0 | a refusal |
 //! | `wheelhouse-node/1` | hosts | a connection to a node, through a tunnel that is here |
 //! | `wheelhouse-calls/1` | hosts | requests and responses, routed by path |
 //! | `wheelhouse-witness/1` | hosts | how far their databases have come |
@@ -18,12 +18,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rustls::ServerConfig;
+use rustls::server::Acceptor;
+use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpListener, TcpStream};
-use tokio_rustls::TlsAcceptor;
+use tokio_rustls::LazyConfigAcceptor;
 use tokio_rustls::server::TlsStream;
 use wheelhouse_apiserver::{ApiServer, ConnectionInfo, serve_connection};
+use wheelhouse_base::release::{self, Release};
 use wheelhouse_base::{ClusterId, routes};
-use wheelhouse_endpoint::changes;
 use wheelhouse_runtime::accept;
 use wheelhouse_runtime::tls::{self, CertificateSlot, TlsError};
 use wheelhouse_runtime::{Tasks, boxed};
@@ -41,6 +43,7 @@ use crate::transport::{self, MtlsTransport};
 const HANDSHAKE: Duration = Duration::from_secs(5);
 
 const H2: &[u8] = b"h2";
+const REFUSED_ROUTES: &[u8] = b"wheelhouse-routes/1";
 
 /// What the port leads to.
 pub struct PeersPort {
@@ -67,7 +70,7 @@ impl PeersPort {
         joined: Box<dyn Fn(wheelhouse_base::routes::KnownHost) + Send + Sync>,
     ) -> Result<Self, TlsError> {
         let authority = registrar.authority.certificate_pem();
-        let base = [transport::ALPN, changes::ALPN, routes::ALPN, node_peers::ALPN, join::ALPN, witness::ALPN, peer_calls::ALPN];
+        let base = [transport::ALPN, routes::ALPN, REFUSED_ROUTES, node_peers::ALPN, join::ALPN, witness::ALPN, peer_calls::ALPN];
         let without_api = tls::joining_server_config(certificate.clone(), &authority, &base)?;
         let with_api = tls::joining_server_config(certificate, &authority, &[base.as_slice(), &[H2]].concat())?;
         Ok(Self { transport, routes, registrar, serving, calls, joined, with_api, without_api })
@@ -90,16 +93,20 @@ impl PeersPort {
         stream.set_nodelay(true)?;
         let system = self.serving.ready_cluster(&ClusterId::system());
         let config = if system.is_some() { &self.with_api } else { &self.without_api };
-        let accept = TlsAcceptor::from(Arc::clone(config)).accept(stream);
-        let stream: TlsStream<TcpStream> = tokio::time::timeout(HANDSHAKE, accept).await.map_err(|_| io::ErrorKind::TimedOut)??;
+        let accept = async {
+            let hello = LazyConfigAcceptor::new(Acceptor::default(), stream).await?;
+            let offered = hello.client_hello().alpn().into_iter().flatten().find_map(release_in);
+            io::Result::Ok((hello.into_stream(Arc::clone(config)).await?, offered))
+        };
+        let (stream, release) = tokio::time::timeout(HANDSHAKE, accept).await.map_err(|_| io::ErrorKind::TimedOut)??;
         if matches!(stream.get_ref().1.alpn_protocol(), Some(transport::ALPN | witness::ALPN)) {
-            return self.dispatch(stream, None).await;
+            return self.dispatch(stream, None, release).await;
         }
-        api_tasks.spawn("peer", async move { log_end(self.dispatch(stream, system).await) });
+        api_tasks.spawn("peer", async move { log_end(self.dispatch(stream, system, release).await) });
         Ok(())
     }
 
-    async fn dispatch(&self, stream: TlsStream<TcpStream>, system: Option<Arc<ApiServer>>) -> io::Result<()> {
+    async fn dispatch(&self, mut stream: TlsStream<TcpStream>, system: Option<Arc<ApiServer>>, release: Option<Release>) -> io::Result<()> {
         let (tcp, session) = stream.get_ref();
         let client = tcp.peer_addr()?;
         let peer = Peer::of(session.peer_certificates());
@@ -107,8 +114,16 @@ impl PeersPort {
         match (protocol.as_slice(), peer) {
             (transport::ALPN, Peer::Host(host)) => self.transport.read_from(host, boxed::tls_stream(stream.into())).await,
             (witness::ALPN, Peer::Host(_)) => self.transport.witness.serve(stream).await,
-            (routes::ALPN, Peer::Host(_) | Peer::Endpoint) => self.routes.stream(stream).await,
-            (changes::ALPN, Peer::Host(_) | Peer::Endpoint) => self.routes.stream_changes(stream).await,
+            (routes::ALPN, Peer::Host(_) | Peer::Endpoint) => {
+                let _listed = self.serving.older_programs.connect("wheelhouse-endpoint", release, client.ip());
+                self.routes.stream(stream).await
+            }
+            (REFUSED_ROUTES, Peer::Host(_) | Peer::Endpoint) => {
+                // The endpoint expects an object, and so logs this string.
+                let refusal = serde_json::json!(release::too_old("this endpoint", "0.4.0 or older"));
+                stream.write_all(format!("{refusal}\n").as_bytes()).await?;
+                stream.shutdown().await
+            }
             (node_peers::ALPN, Peer::Host(_)) => node_peers::serve(stream, &self.serving).await,
             (peer_calls::ALPN, Peer::Host(host)) => Arc::clone(&self.calls).accept(host, stream).await,
             (join::ALPN, _) => self.registrar.serve(stream, self.routes.hosts(), |host| (self.joined)(host)).await,
@@ -124,6 +139,10 @@ impl PeersPort {
             }
         }
     }
+}
+
+fn release_in(protocol: &[u8]) -> Option<Release> {
+    Release::parse(str::from_utf8(protocol).ok()?.strip_prefix(routes::RELEASE_ALPN_PREFIX)?)
 }
 
 fn log_end(result: io::Result<()>) {

@@ -24,7 +24,7 @@ pub struct Assigned {
     /// Its object is deleted and waits for this host to say that the data is destroyed.
     pub deleting: bool,
     pub keys: Revisions,
-    /// The fleet has set its status to Unknown, because this host was silent, or an older system replica has dropped its version.
+    /// The fleet has set its status to Unknown, because this host was silent.
     pub expired: bool,
     /// In this term, transfer the leadership to this replica.
     pub transfer: Option<(Term, ReplicaId)>,

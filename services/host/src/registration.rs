@@ -10,7 +10,8 @@ use wheelhouse_client::{Client, PatchKind};
 use wheelhouse_fleet::capacity::{MACHINE, Machine};
 use wheelhouse_fleet::facts::CLOCK_SKEW;
 use wheelhouse_kinds::fleet::conditions::{self, ARCHIVE_MISSING, MEMORY_PRESSURE, READY, Reading, reason};
-use wheelhouse_kinds::fleet::host::{HostMinors, HostSpec, capabilities};
+use wheelhouse_kinds::fleet::host::{HostSpec, capabilities};
+use wheelhouse_kinds::fleet::level::OlderProgram;
 use wheelhouse_kinds::fleet::{GROUP, Host, VERSION, annotations};
 use wheelhouse_runtime::Stop;
 
@@ -70,7 +71,8 @@ impl Registration {
             // Hashing a new agent must not hold up a heartbeat. Until it ends, the heartbeat lacks the list, and no window installs one.
             let agents = tokio::time::timeout(AGENTS_TIMEOUT, self.owner.agents.builds()).await.ok();
             let machine = Machine { agents, ..gauge.read(&self.owner, &self.incarnation) };
-            let pause = match stop.or(self.beat(vitals, &machine)).await {
+            let older = self.owner.serving.older_programs.list();
+            let pause = match stop.or(self.beat(vitals, &machine, &older)).await {
                 None => return,
                 Some(Ok(())) => {
                     last_error.clear();
@@ -97,11 +99,12 @@ impl Registration {
                 () = stop.stopped() => return,
                 () = tokio::time::sleep(pause) => {}
                 () = telling_change(&mut self.vitals, vitals) => {}
+                () = self.owner.serving.older_programs.until_other_than(&older) => {}
             }
         }
     }
 
-    async fn beat(&self, vitals: Vitals, machine: &Machine) -> Result<(), EnrolmentError> {
+    async fn beat(&self, vitals: Vitals, machine: &Machine, older: &[OlderProgram]) -> Result<(), EnrolmentError> {
         let hosts = self.client.api(GROUP, VERSION, "hosts", "");
         let name = self.host.name.as_str();
         let wanted = HostSpec { zone: self.host.zone.clone(), unschedulable: false, addresses: self.host.addresses.clone() };
@@ -139,13 +142,10 @@ impl Registration {
         }
         status.last_heartbeat = Some(wheelhouse_kinds::time::api_time(now));
         status.incarnation = self.incarnation.clone();
-        // Release 0.3.0 reads these two and the visibility annotation instead of the capabilities.
-        status.identity_incarnation = self.incarnation.clone();
-        status.minors = Some(HostMinors::of_this_build(&self.incarnation));
+        status.older_programs = older.to_vec();
         status.replicas = vitals.replicas;
         status.leaders = vitals.leaders;
         let mut patch = json!({"status": status});
-        annotations::VISIBILITY_INCARNATION.set(&mut patch, self.incarnation.as_str());
         MACHINE.set(&mut patch, machine);
         annotations::CAPABILITIES.set(&mut patch, capabilities::of_this_build(&self.incarnation).as_str());
         hosts.patch::<Host>(name, "status", PatchKind::Merge, MANAGER, &patch).await?;

@@ -332,12 +332,8 @@ impl Replica {
     }
 
     /// New orders of the fleet; older ones are ignored.
-    pub fn order(&self, mut spec: ReplicaSpec) {
+    pub fn order(&self, spec: ReplicaSpec) {
         self.orders.send_if_modified(|now| {
-            // An older host drops this field when it stores the assignment, until the fleet writes it again.
-            if spec.additional_pod_cidrs.is_empty() {
-                spec.additional_pod_cidrs.clone_from(&now.additional_pod_cidrs);
-            }
             let newer = spec.generation >= now.generation && spec != *now;
             if newer {
                 *now = spec;

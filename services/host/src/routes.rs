@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
+use tokio::io::{AsyncWrite, AsyncWriteExt};
 use tokio::sync::watch;
 use wheelhouse_base::routes::{BEAT, HostRoutes, KnownHost, ReplicaRoute, RoutesLine};
 use wheelhouse_base::{ClusterId, HostName, ReplicaId};
@@ -93,22 +93,9 @@ impl Routes {
         self.0.send_if_modified(|routes| !std::mem::replace(&mut routes.draining, true));
     }
 
-    /// Writes every state to one reader until it leaves.
-    pub async fn stream(&self, to: impl AsyncWrite + AsyncRead + Unpin) -> io::Result<()> {
-        self.write_lines(to, |line| serde_json::to_vec(&line)).await
-    }
-
-    /// Writes the present state, and then only what changes.
-    pub(crate) async fn stream_changes(&self, to: impl AsyncWrite + Unpin) -> io::Result<()> {
+    /// Writes the present state to one reader, and then what changes, until it leaves.
+    pub async fn stream(&self, mut to: impl AsyncWrite + Unpin) -> io::Result<()> {
         let mut encoder = Encoder::default();
-        self.write_lines(to, move |line| encoder.encode(line)).await
-    }
-
-    async fn write_lines(
-        &self,
-        mut to: impl AsyncWrite + Unpin,
-        mut encode: impl FnMut(RoutesLine) -> serde_json::Result<Vec<u8>>,
-    ) -> io::Result<()> {
         let mut updates = self.0.subscribe();
         updates.mark_changed();
         loop {
@@ -119,7 +106,7 @@ impl Routes {
                     tokio::time::sleep(GATHER).await;
                     let routes = updates.borrow_and_update().clone();
                     let nodes = self.2.lock().clone();
-                    let mut line = encode(RoutesLine { routes, nodes })?;
+                    let mut line = encoder.encode(RoutesLine { routes, nodes })?;
                     line.push(b'\n');
                     line
                 }
@@ -175,8 +162,8 @@ mod tests {
         assert_eq!((first.hosts, first.draining), (vec![host], false));
         routes.set_replicas(&BTreeMap::from([((ClusterId::system(), ReplicaId(1)), (true, false))]));
         routes.drain();
-        let second: HostRoutes = serde_json::from_str(&lines.next_line().await.unwrap().unwrap()).unwrap();
-        assert!(second.draining && second.replicas[0].ready);
+        let second: serde_json::Value = serde_json::from_str(&lines.next_line().await.unwrap().unwrap()).unwrap();
+        assert!(second["draining"] == true && second["replicas"][0]["ready"] == true, "{second}");
         assert_eq!(lines.next_line().await.unwrap().unwrap(), "", "a beat when nothing changes");
         writing.abort();
     }
@@ -194,7 +181,7 @@ mod tests {
             (first.replicas.len(), lines.next_line().await.unwrap().unwrap())
         };
         tokio::select! {
-            ended = routes.stream_changes(ours) => panic!("the stream ended: {ended:?}"),
+            ended = routes.stream(ours) => panic!("the stream ended: {ended:?}"),
             read = reading => assert_eq!(read, (1, r#"{"draining":true}"#.to_owned())),
         }
     }

@@ -101,7 +101,11 @@ impl MtlsTransport {
 
     /// Reads frames from a connection that `from` dialled, until it ends.
     pub async fn read_from(&self, from: HostName, stream: impl AsyncRead + Unpin) -> io::Result<()> {
-        let ended = self.read_frames(&from, stream).await;
+        let ended = tokio::select! {
+            biased;
+            refusal = self.witness.refusal_of(&from) => Err(refusal),
+            ended = self.read_frames(&from, stream) => ended,
+        };
         if let Some(receiver) = self.receiver() {
             receiver.disconnected(&from);
         }
@@ -149,6 +153,7 @@ impl MtlsTransport {
             // The other side never writes here: anything readable is its end.
             read = reader.read(&mut nothing) => Err(read.err().unwrap_or_else(|| io::ErrorKind::ConnectionReset.into())),
             written = write_frames(&mut writer, queue) => written,
+            refusal = self.witness.refusal_of(host) => Err(refusal),
         })
     }
 }

@@ -49,7 +49,7 @@ pub(super) async fn start(call: Call) -> Result<Response, Failure> {
         tracing::error!(%error, "failed to load the system kubeconfig");
         Problem::unavailable("failed to start the watch; try again")
     })?;
-    let client = impersonate(client.user_agent("wheelhouse-api"), call.caller.id())?;
+    let client = impersonate(client.component_agent("wheelhouse-api", env!("CARGO_PKG_VERSION")), call.caller.id())?;
     let response = client.send(Method::GET, &format!("{}watch=true", call.url(&PARAMETERS)), None, Bytes::new()).await?;
     if !response.status().is_success() {
         return Err(Failure(decode_response(response).await?.1));

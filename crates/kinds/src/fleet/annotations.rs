@@ -1,6 +1,6 @@
 //! Every `fleet.wheelhouse.dev/` annotation: its type, its encoding, its key and the kinds that carry it.
 //!
-//! These are annotations because an older host keeps them, whereas it drops fields that it does not know. `make generate` copies the doc
+//! Add none: a new fact is a typed field, which waits for the [service's level](super::level). `make generate` copies the doc
 //! comments into docs/reference/annotations.md. A key that ends in `-` or `/` is a prefix. Where a higher crate defines the
 //! type, the table has `Value`, and that crate supplies the type with [`Annotation::of`].
 
@@ -26,11 +26,11 @@ annotations! {
     DEVELOPMENT: bool = plain("fleet.wheelhouse.dev/development"), on Cluster;
     /// On the system cluster, `grown` means that the fleet has set five replicas, and any other value leaves the size to the operator.
     SIZE: str = string("fleet.wheelhouse.dev/size"), on Cluster;
-    /// A copy of `spec.allowedAddresses` that older hosts keep, and that every write sets again.
+    /// A copy of `spec.allowedAddresses` by releases up to 0.5.0, which the next write of the spec removes.
     ALLOWED_ADDRESSES: [String] = list("fleet.wheelhouse.dev/allowed-addresses"), on Cluster;
-    /// A copy of `spec.additionalPodCIDRs` that older hosts keep, and that every write sets again.
+    /// A copy of `spec.additionalPodCIDRs` by releases up to 0.5.0, which the next write of the spec removes.
     ADDITIONAL_POD_CIDRS: [String] = list("fleet.wheelhouse.dev/additional-pod-cidrs"), on Cluster;
-    /// A copy of `spec.publicIssuer` that older hosts keep, and that every write sets again.
+    /// A copy of `spec.publicIssuer` by releases up to 0.5.0, which the next write of the spec removes.
     PUBLIC_ISSUER: str = string("fleet.wheelhouse.dev/public-issuer"), on Cluster;
     /// The `kid` of the public issuer's key that the tenant wants replaced.
     ROTATE_ISSUER_KEY: str = string("fleet.wheelhouse.dev/rotate-issuer-key"), on Cluster;
@@ -52,7 +52,6 @@ annotations! {
     ARCHIVE_AGAIN: str = string("fleet.wheelhouse.dev/archive-again"), on Cluster;
     /// The IDs of the last restores, newest first, so that a late retry does not undo a later restore.
     RESTORES: [String] = list("fleet.wheelhouse.dev/restores"), on Cluster;
-    // The Cluster's value has the ID because an older tenant API orders the next restore without changing it.
     /// Who ordered a restore, as `ID:USER` on the Cluster, and as `USER` on its replicas while the restore runs.
     RESTORE_AUTHOR: str = string("fleet.wheelhouse.dev/restore-author"), on Cluster, ControlPlaneReplica;
     /// The ID of the restore that `spec.origin` was written for.
@@ -91,10 +90,8 @@ annotations! {
 
     /// The host's replicas must leave it; `wheelhouse host evacuate` sets this with `spec.unschedulable`.
     EVACUATE: bool = plain("fleet.wheelhouse.dev/evacuate"), on Host;
-    /// `INCARNATION:NAME,NAME,…`: the host's process, and what its build supports.
+    /// `INCARNATION:NAME,NAME,…`: the host's process, and what its build supports, for programs of 0.5.0.
     CAPABILITIES: str = string("fleet.wheelhouse.dev/capabilities"), on Host;
-    /// The last `status.incarnation` that supported audit policies and destinations, which an older build leaves behind.
-    VISIBILITY_INCARNATION: str = string("fleet.wheelhouse.dev/visibility-incarnation"), on Host;
     /// The host's build and its use of memory, disk and CPU, renewed with each heartbeat.
     MACHINE: Value = json("fleet.wheelhouse.dev/machine"), on Host;
     /// The two operator keys that the host must accept during a rotation, and which of them it encrypts with.

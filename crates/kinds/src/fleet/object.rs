@@ -9,9 +9,21 @@ use crate::framework::status::restore_other_part;
 use crate::kind::RequestContext;
 
 /// One object. `Spec` and `Status` are the kind's own.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Object<Spec, Status> {
+    pub api_version: String,
+    pub kind: String,
+    pub metadata: ObjectMeta,
+    pub spec: Spec,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub status: Option<Status>,
+}
+
+/// An [`Object`] as any release has stored it.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Stored<Spec, Status> {
     #[serde(default)]
     pub api_version: String,
     #[serde(default)]
@@ -20,7 +32,6 @@ pub struct Object<Spec, Status> {
     pub metadata: ObjectMeta,
     #[serde(default)]
     pub spec: Spec,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub status: Option<Status>,
 }
 
@@ -91,9 +102,16 @@ pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
-/// Lets a fleet kind stand wherever a built-in type does: in views and in the typed client.
+/// Lets a fleet kind stand wherever a built-in type does: in views and in the typed client. `migrate` runs on each decoded object.
 macro_rules! resource {
-    ($object:ty, $kind:literal, $plural:literal, $scope:ty) => {
+    ($object:ty, $kind:literal, $plural:literal, $scope:ty $(, migrate = $migrate:path)?) => {
+        impl<'de> serde::Deserialize<'de> for $object {
+            fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                let crate::fleet::object::Stored { api_version, kind, metadata, spec, status } = serde::Deserialize::deserialize(deserializer)?;
+                Ok(Self { api_version, kind, metadata, spec, status })$(.map($migrate))?
+            }
+        }
+
         impl k8s_openapi::Resource for $object {
             const API_VERSION: &'static str = crate::fleet::API_VERSION;
             const GROUP: &'static str = crate::fleet::GROUP;

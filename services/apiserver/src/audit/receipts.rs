@@ -34,8 +34,6 @@ pub struct InFlight {
 pub struct Receipts {
     /// Oldest first. The writes of one request share an audit id.
     pub entries: Vec<Committed>,
-    /// Receipts of older builds, which name no author.
-    pub anonymous: u64,
     /// The last revision that this covers.
     pub reached: Revision,
     /// Some revisions are in neither the history nor the archive.
@@ -51,10 +49,8 @@ impl ApiServer {
             let visit = |revision: Revision, records: &[&KeyValue]| {
                 found.unknown |= revision > found.reached + 1;
                 found.reached = revision;
-                match receipt_of(records).map(|value| (value, Receipt::parse(value))) {
-                    Some((value, Some(receipt))) if receipt.replica != 0 => found.entries.push(Committed::of_record(revision, records[0], value)),
-                    Some((_, None)) => found.anonymous += 1,
-                    _ => {}
+                if let Some(value) = receipt_of(records).filter(|value| Receipt::parse(value).is_some_and(|receipt| receipt.replica != 0)) {
+                    found.entries.push(Committed::of_record(revision, records[0], value));
                 }
                 found.entries.len() < MAX_ENTRIES
             };

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use tokio::sync::watch;
 use wheelhouse_access::User;
 use wheelhouse_access::audit::Receipt;
 use wheelhouse_access::authn::credential;
@@ -40,6 +41,7 @@ pub struct ConnectionInfo {
     pub(super) guarded: Mutex<Vec<(Bytes, Option<Charge>)>>,
     /// Starts with the first watch.
     pub(crate) bookmarks: OnceLock<Schedule>,
+    pub(crate) user_agent: Option<watch::Sender<String>>,
 }
 
 struct Remembered {
@@ -61,6 +63,7 @@ impl ConnectionInfo {
             ledger_entry: OnceLock::new(),
             guarded: Mutex::default(),
             bookmarks: OnceLock::new(),
+            user_agent: None,
         }
     }
 
@@ -76,6 +79,18 @@ impl ConnectionInfo {
     pub fn traced(mut self, traceparent: Option<String>) -> Self {
         self.traceparent = traceparent;
         self
+    }
+
+    /// Returns a channel that gets the user agent of the first request, if the client's certificate is valid.
+    pub fn watch_user_agent(&mut self) -> watch::Receiver<String> {
+        self.user_agent.get_or_insert_default().subscribe()
+    }
+
+    /// Call it after a request, which verifies the certificate.
+    pub(crate) fn note_user_agent(&self, user_agent: &http::HeaderValue) {
+        if let Some(watched) = self.user_agent.as_ref().filter(|watched| watched.borrow().is_empty() && self.verified.lock().is_some()) {
+            watched.send_replace(user_agent.to_str().unwrap_or_default().to_owned());
+        }
     }
 
     /// Whether the certificate of `user`, this connection's, is not revoked. Its Secret is decoded only when it has changed.

@@ -41,8 +41,6 @@ impl Refusal {
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
-    #[error("the host runs an older build that does not serve this call")]
-    OlderHost,
     #[error("the host refused the call: {0}")]
     Refused(Refusal),
     /// The handler may have run.
@@ -55,6 +53,6 @@ pub enum CallError {
 
 impl From<Refusal> for CallError {
     fn from(refusal: Refusal) -> Self {
-        if refusal.status == StatusCode::NOT_IMPLEMENTED { Self::OlderHost } else { Self::Refused(refusal) }
+        Self::Refused(refusal)
     }
 }

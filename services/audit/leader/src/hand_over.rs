@@ -1,6 +1,6 @@
 //! Sends the spool of a replica that no longer runs here to its cluster's leader.
 //!
-//! A destroyed replica normally does that within a moment. If it cannot, because the bucket is away or an older build leads, its objects are
+//! A destroyed replica normally does that within a moment. If it cannot, because the bucket is away, its objects are
 //! destroyed and the move ends all the same. Only its file stays, in quarantine, because it has the spool's keys. A replica that the fleet gave
 //! up while its host was away is in quarantine too, and delivers its events in the same way.
 

@@ -60,8 +60,6 @@ pub(crate) struct Leading {
     pub(super) survey_due: Notify,
     /// When the last upload for a reader began. Held during that upload.
     read_upload: tokio::sync::Mutex<Option<Instant>>,
-    /// Writes that an older build took since the last survey.
-    pub(super) anonymous_writes: AtomicU64,
 }
 
 /// One log, and whose it is.
@@ -138,7 +136,6 @@ impl Leading {
             repair_due: Notify::new(),
             survey_due: Notify::new(),
             read_upload: Default::default(),
-            anonymous_writes: AtomicU64::new(0),
         });
         *leading.roster.lock() = leading.members();
         *audit.leading.lock() = Arc::downgrade(&leading);

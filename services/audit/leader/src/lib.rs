@@ -159,8 +159,7 @@ impl HostAudit {
         Box::pin(notify::run(Arc::clone(self), stop))
     }
 
-    /// Sends what the spools hold, before the host shuts down. The host may not return, or return
-    /// as an older build.
+    /// Sends what the spools hold, before the host shuts down. The host may not return.
     pub fn send_last_events(&self, running: Vec<Arc<ReplicaAudit>>) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             if self.is_off() {

@@ -3,11 +3,11 @@
 //! | Path | From, to | Body | Answer |
 //! |---|---|---|---|
 //! | `/audit/batch` | a spool, the leader | the log's name, a line feed, the batch | the sequencer's |
-//! | `/audit/batch` | a reader, the leader | empty, which older builds refuse | empty, once the waiting events are stored |
+//! | `/audit/batch` | a reader, the leader | empty | empty, once the waiting events are stored |
 //! | `/audit/replica` | the leader, a replica's host | the replica's id | a [`Presence`] |
 //! | `/audit/emptied` | a replica that leaves, the leader | the replica's id | empty, once it is noted |
 //! | `/audit/head` | a new leader, a member's host | the log's id | the last sequence stored there |
-//! | `/audit/head` | the same | empty, which older builds refuse | the [`Continuity`] of its disk |
+//! | `/audit/head` | the same | empty | the [`Continuity`] of its disk |
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -64,7 +64,7 @@ pub(super) enum Presence {
     Present,
     /// It serves no clients, and the bucket has all its events.
     Emptied,
-    /// The host has no archive, or runs an older build.
+    /// The host has no archive.
     Unrecorded,
     /// It was destroyed or has lost its data.
     Absent,
@@ -138,11 +138,8 @@ impl Link for LogLink {
 impl Leading {
     /// Asks the host `at` about one of its replicas. `None` if it does not answer.
     pub(super) async fn presence(&self, replica: ReplicaId, at: &HostName) -> Option<Presence> {
-        match self.host.peers.call(at, REPLICA, &self.replica.id.cluster, replica.to_string().into(), PRESENCE_TIMEOUT).await {
-            Ok(answer) => serde_json::from_slice(&answer).ok(),
-            Err(CallError::OlderHost) => Some(Presence::Unrecorded),
-            Err(_) => None,
-        }
+        let answer = self.host.peers.call(at, REPLICA, &self.replica.id.cluster, replica.to_string().into(), PRESENCE_TIMEOUT).await;
+        serde_json::from_slice(&answer.ok()?).ok()
     }
 
     /// Asks the host `at` how far it has led a log. `None` if it has not, or does not answer.

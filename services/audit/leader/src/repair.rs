@@ -56,8 +56,6 @@ pub(super) struct Repair {
     unsaved: Option<(Revision, Instant)>,
     /// When receipts last made the checkpoint due.
     noted: Option<Instant>,
-    /// The history predates the log, so receipts without an author are no gap.
-    is_new_log: bool,
     /// Kept while writes are open.
     reader: Option<Reader>,
     /// The log's head when it was last compared with all open writes.
@@ -151,8 +149,8 @@ impl Repair {
         // A checkpoint is ahead of the store after all hosts have returned to a copy of their data.
         let start = saved.filter(|saved| saved.revision <= state.revision());
         let start = start.unwrap_or(Checkpoint { revision: state.history_start().saturating_sub(1), ..saved.unwrap_or_default() });
-        let (list, is_new_log) = (Checklist::new(start), saved.is_none());
-        Self { list, saved, unsaved: None, noted: None, is_new_log, reader: None, compared_at: None, troubled: Timestamp::default() }
+        let list = Checklist::new(start);
+        Self { list, saved, unsaved: None, noted: None, reader: None, compared_at: None, troubled: Timestamp::default() }
     }
 
     async fn step(&mut self, leading: &Leading, occasion: Occasion) -> anyhow::Result<Option<Revision>> {
@@ -202,11 +200,7 @@ impl Repair {
         if receipts.unknown {
             tracing::warn!(cluster = %leading.replica.id.cluster, after, until, "cannot verify the audit log: receipts are compacted and not archived");
         }
-        if receipts.anonymous > 0 && !self.is_new_log {
-            leading.anonymous_writes.fetch_add(receipts.anonymous, Ordering::Relaxed);
-            leading.survey_due.notify_one();
-        }
-        if !receipts.entries.is_empty() || receipts.anonymous > 0 || self.noted.is_none_or(|noted| noted.elapsed() >= SAVE_UNAUDITED_AFTER) {
+        if !receipts.entries.is_empty() || self.noted.is_none_or(|noted| noted.elapsed() >= SAVE_UNAUDITED_AFTER) {
             self.unsaved = Some((receipts.reached, self.unsaved.map_or_else(Instant::now, |(_, since)| since)));
             self.noted = Some(Instant::now());
         }
@@ -216,7 +210,6 @@ impl Repair {
             (receipt.revision, Write { audit_id: receipt.audit_id().to_owned(), receipt, since })
         };
         self.list.add(receipts.entries.into_iter().map(write), receipts.reached);
-        self.is_new_log = false;
         Ok(receipts.reached == state.revision())
     }
 

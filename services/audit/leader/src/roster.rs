@@ -6,10 +6,9 @@
 //! | Leaves, and its host is silent or has lost it | Drops off the roster; the sequencer stores a Gap |
 //! | Is lost while its cluster is suspended or deleted | No Gap, if the ledger has it as emptied |
 //! | Joins a suspended cluster | The ledger has it as emptied before a segment notes it |
-//! | Runs an older build, or on a host without an archive | One Gap that names it |
+//! | Runs on a host without an archive | One Gap that names it |
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -135,7 +134,6 @@ impl Leading {
             return Ok(());
         }
         let named = self.ledger().await?.unrecorded;
-        let anonymous_writes = self.anonymous_writes.swap(0, Ordering::Relaxed);
         let (mut unrecorded, mut gaps) = (BTreeSet::new(), Vec::new());
         for (id, host) in self.members() {
             if self.presence(id, &host).await.map_or(named.contains(&id), |presence| presence == Presence::Unrecorded) {
@@ -143,13 +141,8 @@ impl Leading {
             }
         }
         for id in unrecorded.difference(&named) {
-            let message = format!("replica {id} records no events until its host is upgraded and has the service's archive");
+            let message = format!("replica {id} records no events until its host has the service's archive");
             gaps.push(gap(&message, self.host.now()).annotated(annotation::REPLICA, id.to_string()));
-        }
-        // No leader of this build saw that replica, as after the rollback of all hosts.
-        if anonymous_writes > 0 && named.is_empty() && unrecorded.is_empty() {
-            let message = format!("events are missing: an older build served requests, with at least {anonymous_writes} writes among them");
-            gaps.push(gap(&message, self.host.now()));
         }
         if !gaps.is_empty() {
             self.append_to(&Owner::Cluster, &gaps).await?;

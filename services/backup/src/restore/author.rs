@@ -18,7 +18,7 @@ use crate::keys::{self, FROZEN, Marker};
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Restorer<'_> {
-    /// `None` if no restore runs, an older build ordered it, or the system cluster is down.
+    /// `None` if no restore runs, or the system cluster is down.
     pub(super) async fn author(&self) -> Option<String> {
         self.own_annotation(annotations::RESTORE_AUTHOR).await
     }

@@ -93,7 +93,7 @@ async fn check(output: Output, program: &Program) -> Result<(), CliError> {
 async fn serve(run: Run) -> Result<(), CliError> {
     let system =
         wheelhouse_client::kubeconfig::client_of_file(&run.kubeconfig).map_err(|error| CliError::Failed(format!("--kubeconfig: {error}")))?;
-    let system = system.user_agent("wheelhouse-driver");
+    let system = system.component_agent("wheelhouse-driver", env!("CARGO_PKG_VERSION"));
     let program = Program::new(run.program.clone());
     let description = program.describe().await.map_err(|error| CliError::Failed(format!("{}: {error}", run.program.display())))?;
     let records = SystemRecords { system: system.clone() };

@@ -156,7 +156,7 @@ fn a_journal_counts_up_to_its_damage_and_only_for_its_own_table() {
     std::fs::write(&journal, &lines[..lines.len() - 5]).unwrap();
     assert_eq!(knows(&service), [true, true, false]);
 
-    // As an earlier build would after a rollback.
+    // A journal does not apply to another table.
     std::fs::write(service.data.path().join(FILE), json(&Service::new(3, 5).table.read())).unwrap();
     assert_eq!(knows(&service), [true, false, false]);
 }

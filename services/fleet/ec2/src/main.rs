@@ -23,7 +23,9 @@ static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 async fn main() -> anyhow::Result<()> {
     let config = Config::parse();
     let _telemetry = telemetry::init("wheelhouse-ec2", if config.json_logs { LogFormat::Json } else { LogFormat::Human })?;
-    let system = wheelhouse_client::kubeconfig::client_of_file(&config.kubeconfig).context("--kubeconfig")?.user_agent("wheelhouse-ec2");
+    let system = wheelhouse_client::kubeconfig::client_of_file(&config.kubeconfig)
+        .context("--kubeconfig")?
+        .component_agent("wheelhouse-ec2", env!("CARGO_PKG_VERSION"));
     let authorities =
         wheelhouse_runtime::files::read_certificates(&config.ca_file).with_context(|| format!("cannot read {}", config.ca_file.display()))?;
     let mut aws = aws_config::defaults(BehaviorVersion::v2026_01_12()).http_client(Http::new(authorities.as_bytes())?);

@@ -27,7 +27,9 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     })?;
     let program = std::env::current_exe()?.with_file_name("wheelhouse-node");
     anyhow::ensure!(program.exists(), "{} not found; install all Wheelhouse programs in one directory", program.display());
-    let system = wheelhouse_client::kubeconfig::client_of_file(&config.kubeconfig).context("--kubeconfig")?.user_agent("wheelhouse-local");
+    let system = wheelhouse_client::kubeconfig::client_of_file(&config.kubeconfig)
+        .context("--kubeconfig")?
+        .component_agent("wheelhouse-local", env!("CARGO_PKG_VERSION"));
     let local = Local::new(directory, config.disk_reserve);
     let controller = Controller {
         records: Arc::new(SystemRecords { system: system.clone() }),

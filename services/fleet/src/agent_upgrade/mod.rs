@@ -6,6 +6,7 @@
 //! It polls the few nodes of a wave. As a reconciler it would need the controllers to restart for
 //! each order.
 
+pub mod outdated;
 mod waves;
 
 use std::time::Duration;

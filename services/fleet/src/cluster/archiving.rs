@@ -6,7 +6,7 @@
 //! ```
 //!
 //! Clients lose the cluster at once, whatever the bucket does, and no write can follow the last upload. A replica reports in a condition
-//! `Archived` of its own. Hosts of an earlier build do not write that condition, and are not waited for.
+//! `Archived` of its own.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -257,12 +257,8 @@ fn confirmation(subject: &Subject<'_>) -> Result<Reading<'static>, Reading<'stat
 /// What a replica has reported under its present order, once it serves no clients.
 fn quiet_report(replica: &ControlPlaneReplica) -> Option<ReplicaReport> {
     let reported = &replica.status.as_ref().filter(|_| is_quiet(replica))?.conditions;
-    let fresh = |kind| conditions::find(reported, kind).filter(|condition| condition.observed_generation.unwrap_or(0) >= replica.generation());
-    match fresh(ARCHIVED) {
-        Some(archived) => Some(ReplicaReport::of(archived)).filter(|report| !report.serves()),
-        None => fresh(READY)
-            .map(|_| ReplicaReport::Incomplete(format!("{} runs an earlier build, which does not confirm its last upload", replica.spec.host))),
-    }
+    let fresh = conditions::find(reported, ARCHIVED).filter(|condition| condition.observed_generation.unwrap_or(0) >= replica.generation())?;
+    Some(ReplicaReport::of(fresh)).filter(|report| !report.serves())
 }
 
 /// The replicas of the cluster's present Raft group.

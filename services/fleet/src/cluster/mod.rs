@@ -56,7 +56,9 @@ pub use self::turns::WAITING_FOR_TURN;
 pub use self::upgrades::{PREPARE_TIMEOUT, upgrade_patch};
 use crate::facts;
 use crate::host::Patience;
-use crate::names::{CLUSTER_LABEL, CLUSTERS, CONFIG_MAPS, HOSTS, REPLICAS, ROLE_BINDINGS, ROLES, SECRETS, SERVICE_SETTINGS, TENANTS, bundle_name, host_user};
+use crate::names::{
+    CLUSTER_LABEL, CLUSTERS, CONFIG_MAPS, HOSTS, REPLICAS, ROLE_BINDINGS, ROLES, SECRETS, SERVICE_SETTINGS, TENANTS, bundle_name, host_user,
+};
 use crate::placement::{HostFacts, Placement, Wanted, place};
 
 /// How long after a failed effect the next attempt is made.
@@ -220,7 +222,7 @@ impl<'a> Subject<'a> {
 
     /// The members that it would have if no other cluster were being placed.
     fn best_placement(&self) -> Placement {
-        self.stable_placement().unwrap_or_else(|| self.place_on(&self.hosts()))
+        self.stable_placement().unwrap_or_else(|| self.place_on(&facts::hosts(self.view)))
     }
 
     /// The present members, if they are all that it needs. That is the usual case, and it reads only their hosts.
@@ -228,10 +230,6 @@ impl<'a> Subject<'a> {
         let members = &self.cluster.spec.members;
         let hosts: Vec<HostFacts> = members.iter().filter_map(|member| facts::of_host(self.view, &member.host)).collect();
         Some(self.place_on(&hosts)).filter(|placement| placement.missing.is_none() && placement.members == *members)
-    }
-
-    fn hosts(&self) -> Vec<HostFacts> {
-        facts::hosts_for(self.view, &upgrades::needed_minors(self).collect::<Vec<_>>())
     }
 
     fn place_on(&self, hosts: &[HostFacts]) -> Placement {

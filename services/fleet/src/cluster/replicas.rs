@@ -127,7 +127,6 @@ fn spec(subject: &Subject<'_>, member: &Member, founder: bool) -> ReplicaSpec {
         upgrade,
         all_prepared,
     }
-    .guarded()
 }
 
 fn create(subject: &Subject<'_>, member: &Member, settings: &ClusterSettings) -> Operation {

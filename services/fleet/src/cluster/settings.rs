@@ -14,7 +14,7 @@ pub(super) const SETTINGS_APPLIED: &str = "SettingsApplied";
 /// Present only while the cluster has a reservation.
 pub(super) const MEMORY_RESERVED: &str = "MemoryReserved";
 
-/// An older build accepts any value for these, and then nothing happens when the tenant expects it.
+/// Releases before 0.5.0 stored any value for these, and then nothing happens when the tenant expects it.
 const UNATTENDED: [Setting; 6] = [
     AUTO_UPGRADE.setting,
     EXPIRES_AT.setting,

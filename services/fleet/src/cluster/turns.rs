@@ -180,7 +180,7 @@ pub(super) fn serve_queue(view: &View, settings: &Settings, cx: &Context<'_>, le
 fn counted_placement(subject: &Subject<'_>, ledger: &Ledger, copies: bool, vacated: Option<&HostName>) -> Placement {
     /// Ranks a host behind all others, whatever their members.
     const BEHIND: i64 = 1 << 32;
-    let (mut hosts, mut has_filled) = (subject.hosts(), false);
+    let (mut hosts, mut has_filled) = (crate::facts::hosts(subject.view), false);
     for host in &mut hosts {
         let members = ledger.members(&host.name);
         let capacity = subject.view.get::<Host>("", host.name.as_str()).and_then(|host| host.status.as_ref().map(facts::replica_capacity));

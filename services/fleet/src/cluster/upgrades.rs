@@ -5,17 +5,17 @@
 //!              ─▶ each replica's status.version ─▶ the Cluster's status.version ─▶ spec.version ─▶ Succeeded
 //! ```
 //!
-//! A member that is down could return with a build that knows only 1.36. So an upgrade to another minor waits for it, and fails after
+//! A member that is down could return with a build that lacks the minor. So an upgrade to another minor waits for it, and fails after
 //! [`PREPARE_TIMEOUT`]. Other orders need no such wait: every build serves 1.36, and a replica's file stays guarded while a rollback is possible.
 
 use std::time::Duration;
 
 use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
+use wheelhouse_kinds::fleet::ControlPlaneReplica;
 use wheelhouse_kinds::fleet::cluster::ClusterStatus;
 use wheelhouse_kinds::fleet::cluster::upgrade::{AppliedVersion, Minor, Upgrade, UpgradePhase, UpgradeStatus};
 use wheelhouse_kinds::fleet::conditions::{self, READY, reason};
-use wheelhouse_kinds::fleet::{ControlPlaneReplica, Host};
 use wheelhouse_kinds::plan::{Operation, Plan};
 
 use super::{Subject, replicas};
@@ -34,12 +34,6 @@ pub fn upgrade_patch(status: Option<&UpgradeStatus>) -> Value {
     })
 }
 
-/// The minors that the host of a new member must offer.
-pub(super) fn needed_minors<'a>(subject: &'a Subject<'_>) -> impl Iterator<Item = &'a str> {
-    let (version, order) = (subject.cluster.spec.version.as_str(), subject.cluster.pending_upgrade());
-    [version].into_iter().chain(order.map(|order| order.to.as_str())).filter(|minor| !minor.is_empty())
-}
-
 /// The order for the replicas, and whether the leader may write its minor. Without an order, that is the minor of an origin that is being loaded.
 pub(super) fn for_replicas(subject: &Subject<'_>) -> (Option<Upgrade>, bool) {
     let cluster = &subject.cluster;
@@ -48,10 +42,7 @@ pub(super) fn for_replicas(subject: &Subject<'_>) -> (Option<Upgrade>, bool) {
         let is_guarded = cluster.minor().is_some_and(|minor| minor != Minor::UNRECORDED);
         return (None, is_loading && is_guarded && holders(subject).all(|replica| is_prepared(replica, &cluster.spec.version)));
     };
-    let is_released = is_released(subject, order);
-    // The order guards the replicas against older builds, which would stop one that is running on such a build.
-    let is_passed_on = is_released || without_offer(subject, order).is_none();
-    (is_passed_on.then(|| order.clone()), is_released || obstacle(subject, order).is_none())
+    (Some(order.clone()), is_released(subject, order) || obstacle(subject, order).is_none())
 }
 
 /// Sets `spec.version` to `status.version`.
@@ -64,7 +55,7 @@ pub(super) fn follow_record(subject: &Subject<'_>) -> Option<Operation> {
 /// Updates the version, the end of the rollback's time and the order's progress.
 pub(super) fn report(subject: &Subject<'_>, status: &mut ClusterStatus, waiting: &mut Waiting, plan: &mut Plan) {
     let leader = replicas::leader(&subject.replicas).and_then(|leader| leader.status.as_ref());
-    // An older system replica drops the reports that pass through it. Without the leader's, the others may all be outdated.
+    // Without the leader's report, the others may all be outdated.
     if let Some(of_leader) = leader.and_then(|leader| leader.version.as_ref()) {
         let later = subject.replicas.iter().filter_map(|replica| applied(replica)).filter(|version| version.revision > of_leader.revision);
         let latest = later.max_by_key(|version| version.revision).unwrap_or(of_leader);
@@ -100,7 +91,7 @@ pub(super) fn report(subject: &Subject<'_>, status: &mut ClusterStatus, waiting:
     });
 }
 
-/// An older system replica drops an order, and so does a restore of a lost cluster.
+/// A restore of a lost cluster drops an order.
 fn withdrawn(status: UpgradeStatus) -> UpgradeStatus {
     match status.phase {
         UpgradePhase::Running => {
@@ -112,9 +103,6 @@ fn withdrawn(status: UpgradeStatus) -> UpgradeStatus {
 
 /// What keeps the leader from carrying out the order, in words for the tenant.
 fn obstacle(subject: &Subject<'_>, order: &Upgrade) -> Option<String> {
-    if let Some(replica) = without_offer(subject, order) {
-        return Some(format!("waiting for the host of replica {} to offer {}", replica.spec.replica_id, order.to));
-    }
     let needs_all = !order.is_rollback() && order.to != Minor::UNRECORDED.name();
     let unprepared = holders(subject).find(|replica| (needs_all || subject.serves(replica)) && !is_prepared(replica, &order.to))?;
     Some(format!("waiting for replica {} to prepare for {}", unprepared.spec.replica_id, order.to))
@@ -128,10 +116,6 @@ fn is_released(subject: &Subject<'_>, order: &Upgrade) -> bool {
 fn has_arrived(subject: &Subject<'_>, order: &Upgrade) -> bool {
     let mut serving = subject.replicas.iter().filter(|replica| subject.serves(replica) && !replica.is_deleting());
     subject.cluster.spec.version == order.to && serving.all(|replica| applied(replica).is_none_or(|version| version.minor == order.to))
-}
-
-fn without_offer<'a>(subject: &'a Subject<'_>, order: &Upgrade) -> Option<&'a ControlPlaneReplica> {
-    holders(subject).find(|replica| subject.view.get::<Host>("", replica.spec.host.as_str()).is_some_and(|host| !host.offers(&order.to)))
 }
 
 /// The replicas that may apply the record. Former members count, because they get the log until the leader has removed them.

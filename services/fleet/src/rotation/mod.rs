@@ -10,7 +10,7 @@
 //! A key goes through the [`Phase`]s in order, and leaves a phase only when every replica has applied the bundle's current revision. A host that
 //! is down, or whose build does not know rotation, therefore holds the rotation where it is.
 //!
-//! All state is in annotations, which tenants cannot read and which older builds keep. The bundle and its status change in one write, so the next
+//! All state is in annotations, which tenants cannot read. The bundle and its status change in one write, so the next
 //! leader continues where this one stopped. It is not a `Reconciler` because each decision needs the decrypted bundle or the cluster's own API.
 
 mod dependents;

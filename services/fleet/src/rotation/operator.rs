@@ -7,8 +7,8 @@
 //! Retiring     the Handover is deleted, so the old key no longer leads to the new one
 //! ```
 //!
-//! Request, status and handover are in one Secret, which the first request creates. As with a cluster's keys, a host that is down or has an older
-//! build holds the rotation in its phase.
+//! Request, status and handover are in one Secret, which the first request creates. As with a cluster's keys, a host that is down
+//! holds the rotation in its phase.
 
 use anyhow::Context;
 use base64::Engine;

@@ -19,7 +19,7 @@ pub(super) struct Due {
 /// `due` is this function's memory of the cluster.
 pub(super) fn decide(view: &View, key: &Key, now: Timestamp, due: &mut Option<Due>) -> Step {
     let known = due.take();
-    // An older build may have turned the protection on.
+    // Releases before 0.5.0 stored both.
     let Some(cluster) = subject(view, key).filter(|cluster| !cluster.spec.deletion_protection) else { return Step::default() };
     let Some(expires) = cluster.expires_at() else { return Step::default() };
     if now < expires {

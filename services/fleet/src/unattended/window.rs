@@ -198,8 +198,7 @@ impl Facts<'_> {
     fn order_version(&self, run: &mut Run, id: String) -> Attempt {
         let cluster = &self.cluster;
         let notice = self.view.get::<Notification>(cluster.namespace(), &object_name(UPGRADE_DUE, cluster.name()));
-        let hosts: Vec<Arc<Host>> = self.view.list::<Host>(None).collect();
-        match plan::version(cluster, notice.as_deref(), &upgrade::offered(hosts.iter().map(|host| &**host)), &id, [self.now; 2]) {
+        match plan::version(cluster, notice.as_deref(), crate::level::of(self.view), &id, [self.now; 2]) {
             Ok(order) => {
                 run.order = id;
                 // A merge patch keeps the fields that it omits, so `force` is spelled out.

@@ -37,16 +37,13 @@ fn assignment(object: &Value) -> Assigned {
     let spec = ReplicaSpec::deserialize(&object["spec"]).map_err(|error| error.to_string());
     let ready_is =
         |status: &str| object["status"]["conditions"].as_array().into_iter().flatten().any(|c| c["type"] == "Ready" && c["status"] == status);
-    // Only for other minors than 1.36, so that a rolling upgrade of the service does not rewrite every status again and again.
-    let needs_version = spec.as_ref().is_ok_and(|spec| !spec.suspended && spec.other_minor().is_some());
-    let has_lost_version = needs_version && ready_is("True") && object["status"]["version"].is_null();
     Assigned {
         spec,
         settings: ClusterSettings::annotated_in(object),
         uid: metadata["uid"].as_str().unwrap_or_default().to_owned(),
         deleting: metadata["deletionTimestamp"].is_string(),
         keys: Revisions::of(object),
-        expired: ready_is("Unknown") || has_lost_version,
+        expired: ready_is("Unknown"),
         transfer: TRANSFER_LEADERSHIP.get(object),
     }
 }
@@ -73,15 +70,6 @@ mod tests {
                 transfer: None
             }
         );
-    }
-
-    #[test]
-    fn version_that_an_older_system_replica_dropped_is_reported_again() {
-        let is_due = |minor: &str, reported: Value| {
-            let spec = ReplicaSpec { version: minor.into(), ..ReplicaSpec::default() };
-            assignment(&json!({"spec": spec, "status": {"conditions": [{"type": "Ready", "status": "True"}], "version": reported}})).expired
-        };
-        assert_eq!([is_due("v1.37", Value::Null), is_due("v1.37", json!({"minor": "v1.37"})), is_due("v1.36", Value::Null)], [true, false, false]);
     }
 
     #[test]

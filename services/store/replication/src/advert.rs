@@ -4,8 +4,7 @@
 //! advert = incarnation | format level | disk pressure | memory ceiling | fields of later builds, ignored
 //! ```
 //!
-//! An advert travels as the response to call 0, which is never made. Level 1 builds drop such a response silently, whereas they reject a longer
-//! beat and log an unknown frame. Adverts are per host, so they do not wake hibernated groups.
+//! An advert travels as the response to call 0, which is never made. Adverts are per host, so they do not wake hibernated groups.
 
 use std::sync::atomic::Ordering;
 
@@ -22,7 +21,7 @@ pub const CALL: u64 = 0;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Advert {
-    /// The sender's process. Its successor may be an older build, which sends no adverts.
+    /// The sender's process.
     pub incarnation: u64,
     pub level: FormatLevel,
     pub pressure: DiskPressure,
@@ -40,7 +39,7 @@ impl Advert {
             1 => DiskPressure::Low,
             _ => DiskPressure::Critical,
         };
-        let memory_ceiling = if reader.is_empty() { u64::MAX } else { reader.u64()? };
+        let memory_ceiling = reader.u64()?;
         Ok(Self { incarnation, level, pressure, memory_ceiling })
     }
 

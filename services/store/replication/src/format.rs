@@ -1,15 +1,8 @@
 //! Format levels let different builds share a group: a replica writes only what its readers have advertised that they decode.
 //!
-//! | Level | Adds |
-//! |---|---|
-//! | 1 | The formats of the first release |
-//! | 2 | Adverts; the response "quota exceeded" to a forwarded write |
-//! | 3 | The command `Rebase` |
-//!
-//! A response needs the level of its receiver. A log entry needs the group's level, the lowest among voters and learners. A member that is down
-//! counts as level 1, because it may come back with an older build.
+//! A log entry needs the group's level, the lowest among voters and learners. A member that is down counts as the previous release, because it
+//! may come back with that. The service's level cannot decide this, because a cluster must work while the system cluster is down.
 
-use wheelhouse_base::ReplicaId;
 use wheelhouse_mvcc::Command;
 
 use crate::group::Group;
@@ -20,10 +13,8 @@ use crate::membership::Member;
 pub struct FormatLevel(pub u8);
 
 impl FormatLevel {
-    /// The level of builds that do not advertise one.
-    pub const BASE: Self = Self(1);
-    pub(crate) const QUOTA_RESPONSE: Self = Self(2);
-    const REBASE: Self = Self(3);
+    /// The level of the previous release.
+    pub const BASE: Self = Self(3);
     /// This build's level.
     pub const CURRENT: Self = Self(3);
 
@@ -34,8 +25,8 @@ impl FormatLevel {
             | Command::Compact { revision: _ }
             | Command::LeaseGrant { id: _, ttl_secs: _ }
             | Command::LeaseRevoke { id: _ }
-            | Command::LeaseRenew { id: _ } => Self::BASE,
-            Command::Rebase { revision: _ } => Self::REBASE,
+            | Command::LeaseRenew { id: _ }
+            | Command::Rebase { revision: _ } => Self::BASE,
         }
     }
 }
@@ -44,11 +35,6 @@ impl Group {
     /// The highest level that all members decode.
     pub fn format_level(&self) -> FormatLevel {
         self.members().iter().map(|member| self.advertised_level(member)).min().unwrap_or(FormatLevel::BASE)
-    }
-
-    /// The highest level that one member decodes.
-    pub fn format_level_of(&self, replica: ReplicaId) -> FormatLevel {
-        self.members().iter().find(|member| member.replica == replica).map_or(FormatLevel::BASE, |member| self.advertised_level(member))
     }
 
     pub fn all_members_decode(&self, command: &Command) -> bool {

@@ -24,7 +24,6 @@ use crate::outcome::{self, ProposeError};
 use crate::peers::{CallError, Operation, Peers, Route};
 use crate::propose;
 use crate::store::write_deadline;
-use crate::transport::MAX_FRAME_BYTES;
 
 /// Lingers for less time than the leader does, so that a batch is in time for the next entry. Batches in flight are not limited: those that a
 /// failed leader never answers must not hold back the commands for its successor.
@@ -32,9 +31,6 @@ const POLICY: Policy = Policy { in_flight: usize::MAX, linger: Duration::from_mi
 
 /// Records in a response at most. One is enough for a compare-and-swap, which then need not wait until the follower has applied it.
 const RESPONSE_RECORDS: usize = 1;
-
-/// A frame, less room for its header and for the responses of a transaction's operations.
-const RESPONSE_BYTES: u64 = MAX_FRAME_BYTES as u64 - (1 << 20);
 
 impl Group {
     /// Asks the replica `leader` on `host` to propose `command`. Fails with [`ProposeError::NotLeader`] if the command may be sent again.
@@ -50,14 +46,6 @@ impl Group {
         let applied = self.machine.hub().wait_for(outcome.revision, write_deadline(propose::size(command))).await;
         let filled = applied.ok().and_then(|state| blocking(|| state.fill_outcome(txn, outcome)).ok());
         filled.map(Outcome::Txn).ok_or(ProposeError::Failed(CommitError::Unknown("this replica cannot read the records of the response")))
-    }
-}
-
-/// Replaces an outcome that does not fit a frame, before it is encoded. Only a follower of an older build asks for one.
-pub fn fit_frame(outcome: Outcome) -> Result<Outcome, ProposeError> {
-    match &outcome {
-        Outcome::Txn(txn) if txn.returned_bytes() > RESPONSE_BYTES => Err(ProposeError::Failed(CommitError::Unknown("the response is too large"))),
-        _ => Ok(outcome),
     }
 }
 
@@ -127,24 +115,5 @@ impl Forward {
             // The client may have given up.
             let _ = response.send(outcome);
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use wheelhouse_mvcc::{KeyValue, OpOutcome, TxnOutcome};
-
-    use super::*;
-
-    #[test]
-    fn a_response_either_fits_a_frame_or_is_unknown() {
-        let record =
-            Arc::new(KeyValue { key: "k".into(), value: vec![0; 1 << 20].into(), create_revision: 2, mod_revision: 2, version: 1, lease: 0 });
-        let response = |count| {
-            let responses = vec![OpOutcome::Range { kvs: vec![record.clone(); count], more: false, count }];
-            fit_frame(Outcome::Txn(TxnOutcome { succeeded: true, revision: 2, responses }))
-        };
-        assert!((62 << 20..MAX_FRAME_BYTES).contains(&outcome::encode_answer(&response(62)).len()));
-        assert!(matches!(response(64), Err(ProposeError::Failed(CommitError::Unknown(_)))));
     }
 }

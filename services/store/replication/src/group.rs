@@ -23,7 +23,6 @@ use crate::agenda::Agenda;
 use crate::batcher::{self, Batcher, PushError, Queue};
 use crate::election;
 use crate::encode;
-use crate::format::FormatLevel;
 use crate::forward::{self, Forwarder};
 use crate::hold::Hold;
 use crate::lag::Lag;
@@ -278,16 +277,6 @@ impl Group {
         self.machine.disk().disk().queued_bytes() > propose::DISK_BACKLOG_BYTES
     }
 
-    /// Proposes a follower's command, and responds with an error that the follower decodes.
-    async fn propose_forwarded(&self, from: ReplicaId, command: Command) -> Result<Outcome, ProposeError> {
-        match self.propose_here(command).await {
-            Err(ProposeError::Failed(CommitError::QuotaExceeded)) if self.format_level_of(from) < FormatLevel::QUOTA_RESPONSE => {
-                Err(ProposeError::Failed(CommitError::DiskFull))
-            }
-            result => result.and_then(forward::fit_frame),
-        }
-    }
-
     async fn begin_snapshot(&self, body: Bytes) -> Result<Answer, ReceiveError> {
         let mut receiving = self.incoming.lock().await;
         receiving.sessions += 1;
@@ -384,7 +373,7 @@ impl Service for Group {
                     // Only the leader that it is fenced to proposes it, and that one needs no forwarding.
                     return Err(Refused::Malformed);
                 }
-                return Ok(outcome::encode_answer(&self.propose_forwarded(from, command).await));
+                return Ok(outcome::encode_answer(&self.propose_here(command).await));
             }
             Operation::Park => w.bool(self.answer_park(from, body).map_err(malformed)?),
             Operation::Wake => w.bool(self.answer_wake(body).await.map_err(malformed)?),

@@ -18,7 +18,7 @@ pub async fn run(peers: Weak<Peers>) {
         let Some(peers) = peers.upgrade() else { return };
         let hosts = peers.detector.lock().hosts();
         let pings = hosts.into_iter().filter(|host| peers.alive(host).is_some()).map(|host| {
-            let (sent, ping) = (Instant::now(), peers.ping(&host, STALL_TIMEOUT));
+            let (sent, ping) = (Instant::now(), peers.ping(&host));
             async move { (host, ping.await.map_or(STALL_TIMEOUT, |_| sent.elapsed())) }
         });
         let round_trips = futures::future::join_all(pings).await;

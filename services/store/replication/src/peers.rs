@@ -41,13 +41,11 @@ const REQUEST: u8 = 1;
 pub(crate) const ANSWER: u8 = 2;
 pub(crate) const BEAT: u8 = 3;
 
-/// The call id of a request that needs no response. Older builds send one, which is dropped.
+/// The call id of a request that needs no response.
 const ONE_WAY: u64 = u64::MAX;
 
-/// Call ids start anywhere in here, so that a process does not take a response that was meant for its predecessor. Older builds start at 1.
+/// Call ids start anywhere in here, so that a process does not take a response that was meant for its predecessor.
 const FIRST_CALL: std::ops::Range<u64> = 1 << 32..1 << 48;
-
-pub(crate) const NO_SUCH_REPLICA: &str = "replica not found on the peer";
 
 /// Requests of one host that are being handled at most; more wait.
 const RUNNING_REQUESTS: usize = 4096;
@@ -153,7 +151,7 @@ impl Refused {
 
     fn text(code: u8) -> &'static str {
         match code {
-            1 => NO_SUCH_REPLICA,
+            1 => "replica not found on the peer",
             2 => "peer replica has stopped",
             3 => "peer failed to decode the request",
             _ => "peer is overloaded",

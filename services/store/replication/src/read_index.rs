@@ -56,7 +56,7 @@ pub async fn index(group: &Group) -> Result<u64, ReadError> {
     }
 }
 
-/// The index for a follower's round. `question` holds the follower's term, unless it runs an older build. If the two are not a quorum, it joins the
+/// The index for a follower's round. `question` holds the follower's term. If the two are not a quorum, it joins the
 /// leader's next round, so that one heartbeat serves the readers of all replicas.
 pub async fn index_for_follower(group: &Group, follower: ReplicaId, question: Bytes) -> Option<u64> {
     if let Ok(term) = Reader::new(question).u64() {

@@ -45,8 +45,7 @@ const END_TIMEOUT_PER_PART: Duration = Duration::from_millis(100);
 const RESUME_TIMEOUT: Duration = Duration::from_secs(30);
 const RESUME_PAUSE: Duration = Duration::from_millis(200);
 
-/// A replica's session ids begin at random above this. Older builds count from 1 after each start, so a repeated part could end up in another
-/// leader's session there, and none is repeated.
+/// A replica's session ids begin at random above this. So a repeated part cannot end up in another leader's session.
 const RANDOM_SESSIONS: u64 = 1 << 32;
 
 const RECORD: u8 = 1;
@@ -164,7 +163,7 @@ impl Part {
         let Some((part, answer)) = self.in_flight.take() else { return Ok(()) };
         let mut answer = answer.await;
         let give_up = tokio::time::Instant::now() + RESUME_TIMEOUT;
-        while answer.is_err() && self.session >= RANDOM_SESSIONS && tokio::time::Instant::now() < give_up {
+        while answer.is_err() && tokio::time::Instant::now() < give_up {
             tokio::time::sleep(RESUME_PAUSE).await;
             answer = send_part(peers, host, route, &part).await;
         }

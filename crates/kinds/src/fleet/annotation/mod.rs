@@ -1,6 +1,6 @@
 //! Reads and writes an annotation as a typed value. [`super::annotations`] declares the keys.
 //!
-//! The stored text is a format: older builds read it after a rollback, so an encoding never changes.
+//! The stored text is a format: the previous release reads it after a rollback, so an encoding never changes.
 
 #[cfg(test)]
 mod tests;

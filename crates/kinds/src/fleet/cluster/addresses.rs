@@ -1,7 +1,6 @@
 //! `spec.allowedAddresses`: the addresses from which a cluster accepts connections.
 //!
-//! A host of an older build drops the field whenever it writes the Cluster, which would open the cluster for good. So an annotation holds a copy,
-//! and a write that omits the field keeps the list. An empty list removes it.
+//! A write that omits the field keeps the list, so that no client opens the cluster by accident. An empty list removes it.
 
 use std::net::IpAddr;
 
@@ -9,13 +8,10 @@ use wheelhouse_base::cidr::{self, IpNet};
 use wheelhouse_meta::field::{FieldError, Path};
 
 use super::Cluster;
-use crate::fleet::annotations::ALLOWED_ADDRESSES;
 use crate::kind::Verdict;
 
 /// A host compares each new connection with all of them.
 pub const MAX_ALLOWED_ADDRESSES: usize = 64;
-
-pub const ANNOTATION: &str = ALLOWED_ADDRESSES.key;
 
 /// A parsed list. The default allows all addresses.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -62,22 +58,14 @@ fn parse(text: &str) -> Result<IpNet, String> {
 }
 
 impl Cluster {
-    /// `spec.allowedAddresses`, also after an older host has dropped the field. Empty if all are allowed.
+    /// Empty if all are allowed.
     pub fn allowed_addresses(&self) -> Vec<String> {
-        let copy = || ALLOWED_ADDRESSES.items(&self.metadata).take(MAX_ALLOWED_ADDRESSES).map(str::to_owned);
-        self.spec.allowed_addresses.clone().unwrap_or_else(|| copy().collect())
+        self.spec.allowed_addresses.clone().unwrap_or_default()
     }
 
     pub fn address_list(&self) -> AddressList {
         AddressList::new(self.allowed_addresses())
     }
-}
-
-/// Keeps the stored list if a write omits the field, and updates the copy.
-pub(super) fn keep(new: &mut Cluster, old: Option<&Cluster>) {
-    let list = new.spec.allowed_addresses.take().or_else(|| old.map(Cluster::allowed_addresses)).filter(|list| !list.is_empty());
-    ALLOWED_ADDRESSES.set(&mut new.metadata, list.as_deref());
-    new.spec.allowed_addresses = list;
 }
 
 pub(super) fn validate(cluster: &Cluster, verdict: &mut Verdict) {
@@ -98,11 +86,8 @@ pub(super) fn validate(cluster: &Cluster, verdict: &mut Verdict) {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-    use wheelhouse_base::Timestamp;
-
     use super::*;
-    use crate::fleet::cluster::backup::DeletedCluster;
+    use crate::fleet::cluster::{ClusterSpec, keep_omitted};
 
     #[test]
     fn list_allows_its_ranges_in_their_own_family() {
@@ -123,17 +108,13 @@ mod tests {
     }
 
     #[test]
-    fn list_survives_an_older_host_and_an_undelete_until_it_is_emptied() {
-        let mut stored: Cluster = serde_json::from_value(json!({"spec": {"allowedAddresses": ["10.0.0.0/8", "::1"]}})).unwrap();
-        keep(&mut stored, None);
-        stored.spec.allowed_addresses = None;
-        let undeleted = DeletedCluster::of(&stored, Timestamp::from_secs(0)).undeleted("tenant-a", "shop");
-        assert_eq!(undeleted.allowed_addresses(), ["10.0.0.0/8", "::1"]);
+    fn list_survives_a_write_that_omits_it_until_it_is_emptied() {
+        let stored = ClusterSpec { allowed_addresses: Some(vec!["10.0.0.0/8".into()]), ..ClusterSpec::default() };
         let mut replaced = Cluster::default();
-        keep(&mut replaced, Some(&stored));
-        assert_eq!(replaced.spec.allowed_addresses, undeleted.spec.allowed_addresses);
+        keep_omitted(&mut replaced, &stored);
+        assert_eq!(replaced.allowed_addresses(), ["10.0.0.0/8"]);
         replaced.spec.allowed_addresses = Some(Vec::new());
-        keep(&mut replaced, Some(&stored));
+        keep_omitted(&mut replaced, &stored);
         assert!(replaced.address_list().is_empty());
     }
 }

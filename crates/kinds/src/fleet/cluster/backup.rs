@@ -121,7 +121,7 @@ impl DeletedCluster {
     const DATA_KEY: &str = "cluster";
 
     pub fn of(cluster: &Cluster, deleted_at: Timestamp) -> Self {
-        Self { name: cluster.name().to_owned(), id: cluster.cluster_id(), deleted_at, spec: cluster.whole_spec() }
+        Self { name: cluster.name().to_owned(), id: cluster.cluster_id(), deleted_at, spec: cluster.spec.clone() }
     }
 
     /// The ConfigMap that offers to undelete `cluster`. Like the Cluster, it has the settings outside

@@ -31,7 +31,7 @@ use self::upgrade::{Minor, Upgrade, UpgradeStatus};
 use super::conditions::{self, PROGRESSING, READY};
 use super::limits::{Limits, Usage, usage_schema};
 use super::object::{Object, is_default, resource};
-use super::{GROUP, SYSTEM_NAMESPACE, VERSION, annotations, info, schema as shapes};
+use super::{GROUP, SYSTEM_NAMESPACE, VERSION, annotations, info, migration, schema as shapes};
 use crate::framework::strategy::Strategy;
 use crate::kind::{Column, KindInfo, RequestContext, TypedKind, Verdict};
 use crate::table;
@@ -41,7 +41,7 @@ pub use validate::{pod_cidr, service_cidr};
 
 pub type Cluster = Object<ClusterSpec, ClusterStatus>;
 
-resource!(Cluster, "Cluster", "clusters", k8s_openapi::NamespaceResourceScope);
+resource!(Cluster, "Cluster", "clusters", k8s_openapi::NamespaceResourceScope, migrate = migration::fill_from_copies);
 
 /// Holds a deleted cluster until its replicas and every copy of its keys are destroyed.
 pub const FINALIZER: &str = "fleet.wheelhouse.dev/cluster";
@@ -81,16 +81,16 @@ pub struct ClusterSpec {
     pub last_replica_id: u64,
     #[serde(default)]
     pub network: Network,
-    /// Pod ranges after `network.podCIDR`. Append only. Read it with [`Cluster::additional_pod_cidrs`].
+    /// Pod ranges after `network.podCIDR`. Append only.
     #[serde(default, rename = "additionalPodCIDRs", skip_serializing_if = "Option::is_none")]
     pub additional_pod_cidrs: Option<Vec<String>>,
     /// The `iss` of service-account tokens.
     #[serde(default)]
     pub issuer: String,
-    /// Base URL of the public issuer. Read it with [`Cluster::public_issuer`].
+    /// Base URL of the public issuer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub public_issuer: Option<String>,
-    /// CIDRs and addresses that may connect. Read it with [`Cluster::allowed_addresses`].
+    /// CIDRs and addresses that may connect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub allowed_addresses: Option<Vec<String>>,
     /// The replicas keep their data and answer nobody.
@@ -234,6 +234,15 @@ pub(super) fn fnv1a(bytes: &[u8]) -> u64 {
     hash ^ (hash >> 50)
 }
 
+/// A write that omits the pod ranges, the address list or the public issuer keeps them. An empty value removes the last two.
+fn keep_omitted(new: &mut Cluster, old: &ClusterSpec) {
+    migration::drop_copies(new);
+    let spec = &mut new.spec;
+    spec.additional_pod_cidrs = spec.additional_pod_cidrs.take().or_else(|| old.additional_pod_cidrs.clone().filter(|ranges| !ranges.is_empty()));
+    spec.allowed_addresses = spec.allowed_addresses.take().or_else(|| old.allowed_addresses.clone()).filter(|list| !list.is_empty());
+    spec.public_issuer = spec.public_issuer.take().or_else(|| old.public_issuer.clone()).filter(|base| !base.is_empty());
+}
+
 pub struct ClusterKind;
 
 impl TypedKind for ClusterKind {
@@ -268,9 +277,7 @@ impl TypedKind for ClusterKind {
 
     fn prepare_create(object: &mut Cluster, cx: &RequestContext<'_>) -> Verdict {
         object.clear_status();
-        pod_ranges::keep(object, None);
-        addresses::keep(object, None);
-        public_issuer::keep(object, None);
+        keep_omitted(object, &ClusterSpec::default());
         let mut verdict = validate::create(object);
         upgrade::validate(object, None, cx.now, &mut verdict);
         settings::validate(object, None, &mut verdict);
@@ -281,9 +288,7 @@ impl TypedKind for ClusterKind {
     fn prepare_update(new: &mut Cluster, old: &Cluster, cx: &RequestContext<'_>) -> Verdict {
         new.restore(old, cx);
         if cx.subresource.is_empty() {
-            pod_ranges::keep(new, Some(old));
-            addresses::keep(new, Some(old));
-            public_issuer::keep(new, Some(old));
+            keep_omitted(new, &old.spec);
         }
         let mut verdict = validate::update(new, old);
         upgrade::validate(new, Some(old), cx.now, &mut verdict);

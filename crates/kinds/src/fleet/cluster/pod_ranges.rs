@@ -1,14 +1,12 @@
 //! A cluster's pod ranges after the first: `spec.additionalPodCIDRs`. Nodes get their /24 from these, in order, once `network.podCIDR` is full.
 //!
-//! The list only grows, because nodes keep their ranges. A host of release 0.2.0 drops the field whenever it writes the Cluster, so an annotation
-//! holds a copy, which such a host keeps.
+//! The list only grows, because nodes keep their ranges.
 
 use wheelhouse_base::phrases::OVERLAP;
 use wheelhouse_meta::field::{FieldError, Path};
 
 use super::validate::{Cidr, POD_PREFIX, cidr};
 use super::{Cluster, ClusterSpec};
-use crate::fleet::annotations::ADDITIONAL_POD_CIDRS;
 use crate::kind::Verdict;
 
 /// Every range is an element of several nftables sets on every node.
@@ -21,13 +19,9 @@ pub const DEFAULT_ADDITIONAL_POD_CIDRS: [&str; 2] = ["10.248.0.0/14", "10.112.0.
 /// Each replaces a default that overlaps the Service range. That is at most a /12, so it cannot overlap both.
 const REPLACEMENTS: [&str; 2] = ["10.72.0.0/14", "10.48.0.0/12"];
 
-pub const ANNOTATION: &str = ADDITIONAL_POD_CIDRS.key;
-
 impl Cluster {
-    /// `spec.additionalPodCIDRs`, also after an older host has dropped the field.
     pub fn additional_pod_cidrs(&self) -> Vec<String> {
-        let copy = || ADDITIONAL_POD_CIDRS.items(&self.metadata).take(MAX_ADDITIONAL_POD_CIDRS).map(str::to_owned);
-        self.spec.additional_pod_cidrs.clone().unwrap_or_else(|| copy().collect())
+        self.spec.additional_pod_cidrs.clone().unwrap_or_default()
     }
 }
 
@@ -40,14 +34,6 @@ pub(super) fn default(spec: &mut ClusterSpec) {
     let is_taken = |range| services.zip(parse(range)).is_some_and(|(services, range)| services.overlaps(range));
     let ranges = DEFAULT_ADDITIONAL_POD_CIDRS.into_iter().zip(REPLACEMENTS).map(|(range, other)| if is_taken(range) { other } else { range });
     spec.additional_pod_cidrs = Some(ranges.map(str::to_owned).collect());
-}
-
-/// Keeps the stored ranges if a write omits the field, and updates the copy.
-pub(super) fn keep(new: &mut Cluster, old: Option<&Cluster>) {
-    if new.spec.additional_pod_cidrs.is_none() {
-        new.spec.additional_pod_cidrs = old.map(Cluster::additional_pod_cidrs).filter(|ranges| !ranges.is_empty());
-    }
-    ADDITIONAL_POD_CIDRS.set(&mut new.metadata, new.spec.additional_pod_cidrs.as_deref().filter(|ranges| !ranges.is_empty()));
 }
 
 /// `old` is `None` at creation.
@@ -89,7 +75,6 @@ mod tests {
 
     use super::*;
     use crate::fleet::cluster::ClusterKind;
-    use crate::fleet::cluster::backup::DeletedCluster;
     use crate::kind::{RequestContext, TypedKind};
 
     fn decoded(spec: Value) -> Cluster {
@@ -152,14 +137,8 @@ mod tests {
     }
 
     #[test]
-    fn ranges_survive_a_writer_that_does_not_know_them() {
-        let mut old = created(json!({}));
+    fn ranges_survive_a_write_that_omits_them() {
+        let old = created(json!({}));
         assert_eq!(update(&old, Value::Null).unwrap().spec, old.spec);
-        old.spec.additional_pod_cidrs = None;
-        assert_eq!(old.additional_pod_cidrs(), DEFAULT_ADDITIONAL_POD_CIDRS);
-        let undeleted = DeletedCluster::of(&old, Default::default()).undeleted("tenant-a", "demo");
-        assert_eq!(undeleted.additional_pod_cidrs(), DEFAULT_ADDITIONAL_POD_CIDRS);
-        assert_eq!(update(&old, Value::Null).unwrap().spec.additional_pod_cidrs.unwrap(), DEFAULT_ADDITIONAL_POD_CIDRS);
-        assert!(update(&old, json!(["10.1.0.0/16"])).is_err());
     }
 }

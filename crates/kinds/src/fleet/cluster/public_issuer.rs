@@ -1,7 +1,7 @@
 //! `spec.publicIssuer`: the base of the URL at which outsiders find the keys of a cluster's service account tokens.
 //!
 //! The URL ends with the account and the cluster's id. So a clone has its own, and an undeleted or recovered cluster keeps it. As with the address
-//! list, an annotation holds a copy against older hosts, and a write that omits the field keeps it. An empty string turns the issuer off.
+//! list, a write that omits the field keeps it. An empty string turns the issuer off.
 
 use serde::{Deserialize, Serialize};
 use wheelhouse_base::ClusterId;
@@ -9,11 +9,8 @@ use wheelhouse_meta::field::{FieldError, Path};
 
 use super::Cluster;
 use crate::admissionregistration::client_config;
-use crate::fleet::annotations::PUBLIC_ISSUER;
 use crate::fleet::tenant_of_namespace;
 use crate::kind::Verdict;
-
-pub const ANNOTATION: &str = PUBLIC_ISSUER.key;
 
 /// The public half of an RSA key that signs tokens, with the members of a JWK (RFC 7518, 6.3.1).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,9 +22,9 @@ pub struct IssuerKey {
 }
 
 impl Cluster {
-    /// The base URL, also after an older host has dropped the field. `None` while the public issuer is off.
+    /// The base URL. `None` while the public issuer is off.
     pub fn public_issuer(&self) -> Option<&str> {
-        self.spec.public_issuer.as_deref().or_else(|| PUBLIC_ISSUER.text(&self.metadata)).filter(|base| !base.is_empty())
+        self.spec.public_issuer.as_deref().filter(|base| !base.is_empty())
     }
 
     /// The `iss` of new tokens while the public issuer is on.
@@ -39,13 +36,6 @@ impl Cluster {
 /// `None` for the system cluster, which has no account.
 pub(in crate::fleet) fn url(base: &str, namespace: &str, cluster: &ClusterId) -> Option<String> {
     Some(format!("{}/{}/{cluster}", base.trim_end_matches('/'), tenant_of_namespace(namespace)?))
-}
-
-/// Keeps the stored base if a write omits the field, and updates the copy.
-pub(super) fn keep(new: &mut Cluster, old: Option<&Cluster>) {
-    let base = new.spec.public_issuer.take().or_else(|| old?.public_issuer().map(str::to_owned)).filter(|base| !base.is_empty());
-    PUBLIC_ISSUER.set(&mut new.metadata, base.as_deref());
-    new.spec.public_issuer = base;
 }
 
 pub(super) fn validate(cluster: &Cluster, verdict: &mut Verdict) {
@@ -70,20 +60,18 @@ mod tests {
         let spec = ClusterSpec { public_issuer: Some("https://issuer.example.com/".into()), ..ClusterSpec::default() };
         let mut cluster = Cluster::new("Cluster", "tenant-a", "shop", spec);
         cluster.metadata.uid = Some(uid.into());
-        keep(&mut cluster, None);
         cluster
     }
 
     #[test]
-    fn url_survives_an_older_host_and_an_undelete_and_a_copy_gets_another() {
-        let mut stored = shop("1");
+    fn url_survives_an_undelete_and_a_copy_gets_another() {
+        let stored = shop("1");
         let expected = Some(format!("https://issuer.example.com/a/{}", stored.cluster_id()));
-        stored.spec.public_issuer = None;
         assert_eq!(DeletedCluster::of(&stored, Timestamp::from_secs(0)).undeleted("tenant-a", "other").public_issuer_url(), expected);
         assert_ne!(shop("2").public_issuer_url(), expected);
         let mut new = stored.clone();
         new.spec.public_issuer = Some(String::new());
-        keep(&mut new, Some(&stored));
+        crate::fleet::cluster::keep_omitted(&mut new, &stored.spec);
         assert_eq!(new.public_issuer_url(), None);
     }
 

@@ -39,7 +39,7 @@ pub struct Author {
     pub key: String,
     /// In Unix seconds.
     pub at: i64,
-    /// An operator or an older build changes a setting without its author, who then no longer counts.
+    /// An operator changes a setting without its author, who then no longer counts.
     value: Value,
 }
 

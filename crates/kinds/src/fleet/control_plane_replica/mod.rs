@@ -96,37 +96,15 @@ pub struct ReplicaSpec {
     pub all_prepared: bool,
 }
 
-/// Ends the minor in front of a guarded Service range.
-const GUARD: char = '@';
-
 impl ReplicaSpec {
     /// The minor that the cluster has, or is about to get.
     pub fn target(&self) -> &str {
         self.upgrade.as_ref().map_or(&self.version, |order| &order.to)
     }
 
-    /// The minor other than 1.36 that the cluster has or is about to get. A build that knows only 1.36 must not run such a replica.
+    /// The minor other than 1.36 that the cluster has or is about to get. A build that lacks it must not run such a replica.
     pub fn other_minor(&self) -> Option<&str> {
         [self.target(), self.version.as_str()].into_iter().find(|version| !version.is_empty() && *version != Minor::UNRECORDED.name())
-    }
-
-    /// Puts [`ReplicaSpec::other_minor`] in front of the Service range: `v1.37@10.96.0.0/16`.
-    ///
-    /// Builds that know only 1.36 ignore `version`, and their API servers drop new fields. But they all parse this range before they open a
-    /// store, so they fail to start the replica even if they have no file of it.
-    #[must_use]
-    pub fn guarded(mut self) -> Self {
-        self.network = self.plain_network();
-        if let Some(guard) = self.other_minor().map(|minor| format!("{minor}{GUARD}")) {
-            self.network.service_cidr.insert_str(0, &guard);
-        }
-        self
-    }
-
-    /// The cluster's network, without what [`ReplicaSpec::guarded`] adds.
-    pub fn plain_network(&self) -> Network {
-        let range = self.network.service_cidr.rsplit(GUARD).next().unwrap_or_default();
-        Network { service_cidr: range.to_owned(), ..self.network.clone() }
     }
 
     /// The id of the cluster's account. `None` for the system cluster.
@@ -446,19 +424,6 @@ mod tests {
         let cx = RequestContext { subresource: "status", ..RequestContext::default() };
         assert!(ControlPlaneReplicaKind::prepare_update(&mut new, &old, &cx).errors.is_empty());
         assert_eq!((new.spec, new.status.unwrap().role), (old.spec, Role::Leader));
-    }
-
-    #[test]
-    fn service_range_is_guarded_only_while_the_cluster_has_or_gets_another_minor() {
-        let range = |version: &str, to: Option<&str>| {
-            let upgrade = to.map(|to| Upgrade { id: "a".into(), from: version.into(), to: to.into(), force: false });
-            let network = Network { service_cidr: "v1.99@10.96.0.0/16".into(), ..Network::default() };
-            let spec = ReplicaSpec { version: version.into(), upgrade, network, ..ReplicaSpec::default() }.guarded();
-            assert_eq!(spec.plain_network().service_cidr, "10.96.0.0/16");
-            spec.network.service_cidr
-        };
-        assert_eq!([range("v1.36", None), range("", None)], ["10.96.0.0/16"; 2]);
-        assert_eq!([range("v1.37", None), range("v1.36", Some("v1.37")), range("v1.37", Some("v1.36"))], ["v1.37@10.96.0.0/16"; 3]);
     }
 
     #[test]

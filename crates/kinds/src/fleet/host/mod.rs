@@ -11,9 +11,11 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use wheelhouse_base::Timestamp;
-use wheelhouse_schema::{Minor, Schema};
+use wheelhouse_base::release::Release;
+use wheelhouse_schema::Schema;
 
 use super::conditions::{self, READY};
+use super::level::OlderProgram;
 use super::object::{Object, resource};
 use super::{GROUP, VERSION, annotations, info, schema as shapes};
 use crate::kind::{Column, KindInfo, RequestContext, TypedKind, Verdict};
@@ -24,7 +26,6 @@ pub type Host = Object<HostSpec, HostStatus>;
 resource!(Host, "Host", "hosts", k8s_openapi::ClusterResourceScope);
 
 pub const EVACUATE_ANNOTATION: &str = annotations::EVACUATE.key;
-pub const VISIBILITY_ANNOTATION: &str = annotations::VISIBILITY_INCARNATION.key;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -72,28 +73,10 @@ pub struct HostStatus {
     /// Groups led from here.
     #[serde(default)]
     pub leaders: i64,
-    /// Read it with [`Host::offers`].
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub minors: Option<HostMinors>,
-    /// The last `incarnation` that enforced roles, address lists and the public issuer. An older build leaves it behind.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub identity_incarnation: String,
-}
-
-/// The Kubernetes minors that a host's build serves.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct HostMinors {
-    /// The process that listed them. An older build does not remove the list, but changes `status.incarnation`.
+    /// The endpoints, tenant APIs and node providers of an earlier release that are connected to this host. Written even if it is empty, so
+    /// that a merge patch clears it.
     #[serde(default)]
-    pub incarnation: String,
-    #[serde(default)]
-    pub offered: Vec<String>,
-}
-
-impl HostMinors {
-    pub fn of_this_build(incarnation: &str) -> Self {
-        Self { incarnation: incarnation.to_owned(), offered: Minor::all().map(|minor| minor.name().to_owned()).collect() }
-    }
+    pub older_programs: Vec<OlderProgram>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -119,26 +102,17 @@ impl Host {
         if self.spec.zone.is_empty() { self.name() } else { &self.spec.zone }
     }
 
-    /// Whether the running build serves a minor such as `v1.37`. One that lists none serves 1.36 alone.
-    pub fn offers(&self, version: &str) -> bool {
-        self.has_capability(version)
+    /// The release of the process that reported last. `None` before the first report, and for releases before 0.3.0.
+    pub fn release(&self) -> Option<Release> {
+        let machine = annotations::MACHINE.get(&self.metadata)?;
+        // An earlier process may have left the annotation behind.
+        Release::parse(machine["version"].as_str()?)
+            .filter(|_| self.status.as_ref().is_some_and(|status| machine["incarnation"] == status.incarnation))
     }
 
     pub fn evacuates(&self) -> bool {
         annotations::EVACUATE.get(&self.metadata) == Some(true)
     }
-}
-
-/// Whether every host's build knows `AccountSettings` and the fields that came with it. An older one would drop or ignore them.
-///
-/// A host that has never reported does not count. One that is down does, because it may return.
-pub fn all_know_identity<'a>(hosts: impl IntoIterator<Item = &'a Host>) -> bool {
-    capabilities::all_have(hosts, capabilities::IDENTITY)
-}
-
-/// Like [`all_know_identity`], for `AuditPolicy` and `Destinations`. An older build would ignore them.
-pub fn all_know_visibility(hosts: &[Host]) -> bool {
-    capabilities::all_have(hosts, capabilities::VISIBILITY)
 }
 
 pub struct HostKind;
@@ -159,7 +133,9 @@ impl TypedKind for HostKind {
 
     fn prepare_update(new: &mut Host, old: &Host, cx: &RequestContext<'_>) -> Verdict {
         new.restore(old, cx);
-        validate::host(new)
+        let mut verdict = validate::host(new);
+        verdict.errors.extend(validate::heartbeat(new, old).err());
+        verdict
     }
 
     const COLUMNS: &'static [Column] = &[
@@ -205,37 +181,10 @@ pub fn schema() -> Schema {
         ("conditions", shapes::conditions()),
         ("lastHeartbeat", shapes::time()),
         ("incarnation", shapes::string()),
-        ("identityIncarnation", shapes::string()),
         ("capacity", capacity),
         ("replicas", shapes::int()),
         ("leaders", shapes::int()),
-        ("minors", shapes::structure([("incarnation", shapes::string()), ("offered", shapes::atomic_list(shapes::string()))])),
+        ("olderPrograms", shapes::atomic_list(shapes::structure(["program", "location", "release"].map(|name| (name, shapes::string()))))),
     ]);
     shapes::object(spec, Some(status))
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn host_that_returns_to_an_older_build_no_longer_knows_audit_policies() {
-        let host = |status: Value| {
-            serde_json::from_value::<Host>(json!({"metadata": {"annotations": {VISIBILITY_ANNOTATION: "a"}}, "status": status})).unwrap()
-        };
-        assert!(all_know_visibility(&[host(json!({"incarnation": "a"})), host(Value::Null)]));
-        assert!(!all_know_visibility(&[host(json!({"incarnation": "b"}))]));
-    }
-
-    #[test]
-    fn host_that_returns_to_an_older_build_no_longer_knows_identity() {
-        let host = |status: Value| serde_json::from_value::<Host>(json!({"status": status})).unwrap();
-        let new = host(json!({"incarnation": "a", "identityIncarnation": "a"}));
-        assert!(all_know_identity([&new, &host(Value::Null)]));
-        for older in [json!({"incarnation": "a"}), json!({"incarnation": "b", "identityIncarnation": "a"})] {
-            assert!(!all_know_identity([&new, &host(older)]));
-        }
-    }
 }

@@ -1,6 +1,7 @@
 //! What a Host must say of itself.
 
 use wheelhouse_base::HostName;
+use wheelhouse_base::release::Release;
 use wheelhouse_meta::field::{FieldError, Path};
 
 use super::Host;
@@ -26,6 +27,17 @@ pub(super) fn host(host: &Host) -> Verdict {
         }
     }
     verdict
+}
+
+/// Refuses the heartbeat of a release that is too old. Its host logs the refusal, and stops being ready.
+pub(super) fn heartbeat(new: &Host, old: &Host) -> Result<(), FieldError> {
+    let beat = |host: &Host| host.status.as_ref().map(|status| (status.incarnation.clone(), status.last_heartbeat.clone()));
+    let is_beat = beat(new).is_some_and(|(incarnation, _)| !incarnation.is_empty()) && beat(new) != beat(old);
+    if !is_beat || new.release() >= Some(Release::PREVIOUS) {
+        return Ok(());
+    }
+    let version = new.release().map_or_else(|| "0.2.0 or older".to_owned(), |release| release.to_string());
+    Err(FieldError::forbidden(&Path::new("status"), wheelhouse_base::release::too_old(&format!("host {}", new.name()), &version)))
 }
 
 /// A name or IP address and a port that is not 0; IPv6 addresses stand in brackets.
@@ -58,5 +70,20 @@ mod tests {
         let verdict = host(&Object::new("Host", "", "Host_A", spec));
         let fields: Vec<&str> = verdict.errors.iter().map(|e| e.field.as_str()).collect();
         assert_eq!(fields, ["metadata.name", "spec.addresses.clients", "spec.addresses.peers", "spec.addresses.metrics"]);
+    }
+
+    #[test]
+    fn heartbeat_of_a_release_before_the_previous_one_is_refused_by_its_version() {
+        let reporting = |version: &str, reporter: &str| -> Host {
+            let host = serde_json::json!({"metadata": {"name": "b"}, "status": {"incarnation": "now"}});
+            let machine = serde_json::json!({"incarnation": reporter, "version": version});
+            serde_json::from_value(crate::fleet::annotations::MACHINE.set_in(host, &machine)).unwrap()
+        };
+        let refusal = |host: &Host| heartbeat(host, &Host::default()).err().map(|error| error.body());
+        assert_eq!(["0.5.0 (commit a)", "0.6.0", "0.7.0"].map(|version| refusal(&reporting(version, "now"))), [None, None, None]);
+        let old = reporting("0.4.0 (commit a)", "now");
+        assert!(refusal(&old).unwrap().contains("host b runs Wheelhouse 0.4.0, which cannot run beside"));
+        assert!(refusal(&reporting("0.6.0", "before")).unwrap().contains("0.2.0 or older"));
+        assert!(heartbeat(&old, &old).is_ok(), "the operator can still cordon it");
     }
 }

@@ -17,7 +17,7 @@ use crate::cluster::archiving::ReplicaReport;
 /// What belongs to a Raft group, and not to the cluster.
 const OF_GROUP: [&str; 5] = ["members", "lastReplicaID", "origin", "restore", "upgrade"];
 
-fn with_every_field(has_older_writer: bool) -> World {
+fn with_every_field() -> World {
     let mut world = archived();
     let mut fields = json!({
         "replicas": 5, "version": "v1.36", "issuer": "https://issuer.test", "suspended": true, "held": true,
@@ -44,57 +44,52 @@ fn with_every_field(has_older_writer: bool) -> World {
         assert_ne!(stored.fields()[&*field.name], Cluster::default().fields()[&*field.name], "set {} in this test", field.name);
     }
     world.put(CLUSTERS, json!(stored));
-    if has_older_writer {
-        world.ask(json!({"spec": {"additionalPodCIDRs": null, "allowedAddresses": null, "publicIssuer": null}}));
-    }
     world
 }
 
 #[test]
 fn every_field_survives_clone_undelete_lost_and_recovery_unless_it_is_listed() {
-    let original = with_every_field(false).cluster().fields();
+    let original = with_every_field().cluster().fields();
     assert_eq!(original["ofNewerBuild"], json!({"days": ["Sat"]}));
-    for has_older_writer in [false, true] {
-        let assert_changes = |operation: &str, result: &Cluster, expected: &[&str]| {
-            let patch = crate::cluster::difference::merge_patch(&original, &result.fields());
-            let changed: BTreeSet<&str> = patch.as_object().unwrap().keys().map(String::as_str).collect();
-            let expected: BTreeSet<&str> = expected.iter().copied().chain(OF_GROUP).collect();
-            assert_eq!(changed, expected, "{operation}, after a host of 0.2.0: {has_older_writer}");
-        };
-        let mut world = with_every_field(has_older_writer);
-        let id = world.cluster().cluster_id();
+    let assert_changes = |operation: &str, result: &Cluster, expected: &[&str]| {
+        let patch = crate::cluster::difference::merge_patch(&original, &result.fields());
+        let changed: BTreeSet<&str> = patch.as_object().unwrap().keys().map(String::as_str).collect();
+        let expected: BTreeSet<&str> = expected.iter().copied().chain(OF_GROUP).collect();
+        assert_eq!(changed, expected, "{operation}");
+    };
+    let mut world = with_every_field();
+    let id = world.cluster().cluster_id();
 
-        let mut not_cloned = vec!["replicas", "suspended"];
-        not_cloned.extend(table::ALL.iter().filter(|setting| !setting.is_cloned).map(|setting| setting.name));
-        assert_changes("clone", &world.cluster().cloned_at(Moment::Latest), &not_cloned);
+    let mut not_cloned = vec!["replicas", "suspended"];
+    not_cloned.extend(table::ALL.iter().filter(|setting| !setting.is_cloned).map(|setting| setting.name));
+    assert_changes("clone", &world.cluster().cloned_at(Moment::Latest), &not_cloned);
 
-        let mut recovered = Cluster::clone(&world.cluster());
-        recovered.order_recovery(&id, 100);
-        assert_changes("recovery", &recovered, &[]);
+    let mut recovered = Cluster::clone(&world.cluster());
+    recovered.order_recovery(&id, 100);
+    assert_changes("recovery", &recovered, &[]);
 
-        world.ask(json!({"spec": {"restore": {"id": "c", "lost": true}}}));
-        assert_changes("--lost", &world.cluster(), &[]);
+    world.ask(json!({"spec": {"restore": {"id": "c", "lost": true}}}));
+    assert_changes("--lost", &world.cluster(), &[]);
 
-        // The first three were patched, and the others created.
-        assert_eq!(world.replicas().len(), 6);
-        for replica in world.replicas() {
-            let escrowed = Cluster::new("Cluster", KEY.0, KEY.1, replica.spec.cluster_spec());
-            let mut adopted = escrowed.with_settings(&ClusterSettings::annotated(&replica.metadata));
-            adopted.order_recovery(&id, 100);
-            assert_changes("recovery from the escrow alone", &adopted, &["replicas", "suspended"]);
-        }
-
-        let mut world = with_every_field(has_older_writer);
-        world.delete();
-        world.all_report(ReplicaReport::Complete);
-        assert!(world.is_offered());
-        let offer = world.view.get::<ConfigMap>(KEY.0, &DeletedCluster::config_map_name(&id)).unwrap();
-        let undeleted = DeletedCluster::read(&offer).unwrap().undeleted(KEY.0, KEY.1);
-        world.replace_cluster(undeleted.with_settings(&ClusterSettings::annotated(&offer.metadata)));
-        let mut not_undeleted = vec!["suspended"];
-        not_undeleted.extend(table::ALL.iter().filter(|setting| !setting.is_undeleted).map(|setting| setting.name));
-        assert_changes("undelete", &world.cluster(), &not_undeleted);
+    // The first three were patched, and the others created.
+    assert_eq!(world.replicas().len(), 6);
+    for replica in world.replicas() {
+        let escrowed = Cluster::new("Cluster", KEY.0, KEY.1, replica.spec.cluster_spec());
+        let mut adopted = escrowed.with_settings(&ClusterSettings::annotated(&replica.metadata));
+        adopted.order_recovery(&id, 100);
+        assert_changes("recovery from the escrow alone", &adopted, &["replicas", "suspended"]);
     }
+
+    let mut world = with_every_field();
+    world.delete();
+    world.all_report(ReplicaReport::Complete);
+    assert!(world.is_offered());
+    let offer = world.view.get::<ConfigMap>(KEY.0, &DeletedCluster::config_map_name(&id)).unwrap();
+    let undeleted = DeletedCluster::read(&offer).unwrap().undeleted(KEY.0, KEY.1);
+    world.replace_cluster(undeleted.with_settings(&ClusterSettings::annotated(&offer.metadata)));
+    let mut not_undeleted = vec!["suspended"];
+    not_undeleted.extend(table::ALL.iter().filter(|setting| !setting.is_undeleted).map(|setting| setting.name));
+    assert_changes("undelete", &world.cluster(), &not_undeleted);
 }
 
 #[test]

@@ -1,21 +1,12 @@
 //! Orders on their way to the replicas, and versions on the way back.
 
 use wheelhouse_kinds::fleet::cluster::upgrade::{AppliedVersion, Upgrade, UpgradePhase};
-use wheelhouse_kinds::fleet::host::HostMinors;
 
 use super::*;
 
 const RANGE: &str = "10.96.0.0/16";
 
 impl World {
-    /// A host of this build. `host` alone gives one of an older build.
-    fn current_host(&mut self, name: &str, ready: Option<bool>) {
-        self.host(name, ready);
-        let mut host = json!(*self.view.get::<Host>("", name).unwrap());
-        host["status"]["minors"] = json!(HostMinors::of_this_build(""));
-        self.put(HOSTS, host);
-    }
-
     fn patch_and_settle(&mut self, patch: &Value) {
         let mut cluster = json!(*self.cluster());
         merge(&mut cluster, patch);
@@ -46,10 +37,10 @@ impl World {
         self.replicas_say(ids, |status| status.version = Some(AppliedVersion { minor: minor.to_owned(), revision, rollback_until: None }));
     }
 
-    /// From the first replica's spec: whether it has an order, whether it may write the record, and its Service range.
-    fn told(&self) -> (bool, bool, String) {
+    /// From the first replica's spec: whether it has an order, and whether it may write the record.
+    fn told(&self) -> (bool, bool) {
         let spec = self.replicas()[0].spec.clone();
-        (spec.upgrade.is_some(), spec.all_prepared, spec.network.service_cidr)
+        (spec.upgrade.is_some(), spec.all_prepared)
     }
 
     fn upgrade_progress(&self) -> (UpgradePhase, String) {
@@ -66,7 +57,7 @@ impl World {
 fn placed_with(mut spec: Value) -> World {
     let mut world = World::new(&[]);
     for name in ["a", "b", "c"] {
-        world.current_host(name, Some(true));
+        world.host(name, Some(true));
     }
     spec["network"] = json!({"serviceCIDR": RANGE});
     world.patch_and_settle(&json!({"spec": spec}));
@@ -81,45 +72,41 @@ fn running_with(minor: &str) -> World {
     world
 }
 
-fn guarded(minor: &str) -> String {
-    format!("{minor}@{RANGE}")
-}
-
 #[test]
 fn leader_switches_once_all_are_prepared_and_the_order_ends_once_all_have_the_minor() {
     let mut world = running_with("v1.36");
-    assert_eq!(world.told(), (false, false, RANGE.to_owned()));
+    assert_eq!(world.told(), (false, false));
     let order = world.order_upgrade("a", "v1.36", "v1.37");
     world.prepare(&[1, 2], "v1.37");
-    assert_eq!(world.told(), (true, false, guarded("v1.37")));
+    assert_eq!(world.told(), (true, false));
     world.prepare(&[3], "v1.37");
-    assert_eq!(world.told(), (true, true, guarded("v1.37")));
+    assert_eq!(world.told(), (true, true));
 
     world.apply_record(&[1, 2], "v1.37", 9);
     world.replicas_say(&[1], |status| status.upgrade = Some(order.status(UpgradePhase::Succeeded, String::new())));
     assert_eq!((world.cluster().spec.version.as_str(), world.upgrade_progress().0), ("v1.37", UpgradePhase::Running));
     world.apply_record(&[3], "v1.37", 9);
-    assert_eq!((world.upgrade_progress().0, world.told()), (UpgradePhase::Succeeded, (false, false, guarded("v1.37"))));
+    assert_eq!((world.upgrade_progress().0, world.told()), (UpgradePhase::Succeeded, (false, false)));
 }
 
 #[test]
 fn upgrade_waits_for_a_member_that_is_down_and_then_fails_without_a_trace() {
     let mut world = running_with("v1.36");
-    world.current_host("c", None);
+    world.host("c", None);
     world.order_upgrade("a", "v1.36", "v1.37");
     world.prepare(&[1, 2], "v1.37");
     assert_eq!(world.upgrade_progress(), (UpgradePhase::Running, "waiting for replica 3 to prepare for v1.37".to_owned()));
     world.pass_the_timeout();
-    assert_eq!((world.upgrade_progress().0, world.told()), (UpgradePhase::Failed, (false, false, RANGE.to_owned())));
+    assert_eq!((world.upgrade_progress().0, world.told()), (UpgradePhase::Failed, (false, false)));
 }
 
 #[test]
 fn rollback_does_not_wait_for_a_member_that_is_down() {
     let mut world = running_with("v1.37");
-    world.current_host("c", None);
+    world.host("c", None);
     world.order_upgrade("a", "v1.37", "v1.36");
     world.prepare(&[1, 2], "v1.36");
-    assert_eq!(world.told(), (true, true, guarded("v1.37")));
+    assert_eq!(world.told(), (true, true));
 }
 
 #[test]
@@ -133,28 +120,6 @@ fn order_that_the_leader_may_have_begun_does_not_time_out() {
 }
 
 #[test]
-fn order_does_not_reach_a_cluster_with_a_member_on_an_older_build() {
-    let mut world = running_with("v1.36");
-    world.host("b", Some(true));
-    world.order_upgrade("a", "v1.36", "v1.37");
-    assert_eq!(world.told(), (false, false, RANGE.to_owned()));
-    assert_eq!(world.upgrade_progress().1, "waiting for the host of replica 2 to offer v1.37");
-}
-
-#[test]
-fn older_host_gets_no_replica_of_another_minor() {
-    let mut world = running_with("v1.37");
-    world.host("d", Some(true));
-    world.view.apply(ObjectRef { resource: HOSTS, key: Key::cluster("c") }, None);
-    world.settle();
-    assert_eq!(world.condition(PLACED), ("False".into(), reason::NO_HOST.into()));
-    world.current_host("d", Some(true));
-    world.settle();
-    let new = world.replicas().into_iter().find(|replica| replica.spec.host.as_str() == "d").unwrap();
-    assert_eq!(new.spec.network.service_cidr, guarded("v1.37"));
-}
-
-#[test]
 fn version_follows_the_latest_record_and_never_a_missing_report() {
     let mut world = running_with("v1.36");
     world.apply_record(&[1, 2], "v1.37", 9);
@@ -164,11 +129,11 @@ fn version_follows_the_latest_record_and_never_a_missing_report() {
 }
 
 #[test]
-fn order_that_an_older_system_replica_dropped_ends_as_failed() {
+fn order_that_was_dropped_ends_as_failed() {
     let mut world = running_with("v1.36");
     world.order_upgrade("a", "v1.36", "v1.37");
     world.patch_and_settle(&json!({"spec": {"upgrade": null}}));
-    assert_eq!((world.upgrade_progress().0, world.told()), (UpgradePhase::Failed, (false, false, RANGE.to_owned())));
+    assert_eq!((world.upgrade_progress().0, world.told()), (UpgradePhase::Failed, (false, false)));
 }
 
 #[test]

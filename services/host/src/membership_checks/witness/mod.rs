@@ -10,6 +10,7 @@
 //! alone. So a copy is recognised if a running host heard from the disk after the copy was made.
 //!
 //! The calls also prove that the other hosts can reach this one at its advertised address, and compare the clocks and the disks' health.
+//! A host that answers as 0.4.0 or older did is refused: no Raft frame goes to it or comes from it.
 
 mod ledger;
 mod skew;
@@ -27,7 +28,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::sync::{Notify, watch};
 use tokio_rustls::client::TlsStream;
-use wheelhouse_base::{Clock, HostName, SystemClock, Timestamp};
+use wheelhouse_base::{Clock, HostName, SystemClock, Timestamp, release};
 use wheelhouse_rocks::HostDisk;
 use wheelhouse_runtime::{Stop, ticks};
 
@@ -62,10 +63,7 @@ const UNCALLED_ROUNDS: u32 = 10;
 #[derive(Serialize, Deserialize)]
 struct Response {
     outdated: bool,
-    /// Absent up to release 0.3.0.
-    time: Option<Timestamp>,
-    /// Absent up to release 0.4.0.
-    #[serde(default)]
+    time: Timestamp,
     slow_disk: bool,
 }
 
@@ -81,6 +79,8 @@ pub struct Witness {
     cleared: Mutex<BTreeSet<HostName>>,
     /// The first host that had one.
     objector: watch::Sender<Option<HostName>>,
+    /// Hosts whose release cannot run beside this one.
+    too_old: watch::Sender<BTreeSet<HostName>>,
     /// Rounds since the last call of another host; `None` before the first.
     uncalled: Mutex<Option<u32>>,
     new_caller: Notify,
@@ -112,6 +112,7 @@ impl Witness {
             ledger,
             cleared,
             objector: watch::Sender::new(None),
+            too_old: watch::Sender::default(),
             uncalled,
             new_caller: Notify::new(),
             ahead_of: Mutex::default(),
@@ -131,7 +132,7 @@ impl Witness {
             *self.uncalled.lock() = Some(0);
             let report: Report = serde_json::from_slice(&message)?;
             let outdated = self.ledger.lock().record(&report).is_err();
-            let response = Response { outdated, time: Some(SystemClock.now()), slow_disk: self.is_disk_slow.load(Ordering::Relaxed) };
+            let response = Response { outdated, time: SystemClock.now(), slow_disk: self.is_disk_slow.load(Ordering::Relaxed) };
             write_message(&mut stream, &serde_json::to_vec(&response)?).await?;
         }
     }
@@ -146,6 +147,13 @@ impl Witness {
             Some(objector) => Err(io::Error::other(format!("host {objector} has seen a later state of this disk"))),
             None => Ok(()),
         }
+    }
+
+    /// Resolves once `host` turns out to run a release that cannot run beside this one.
+    pub(crate) async fn refusal_of(&self, host: &HostName) -> io::Error {
+        // The sender is a field of `self`, so the wait cannot fail.
+        let _ = self.too_old.subscribe().wait_for(|hosts| hosts.contains(host)).await;
+        io::Error::other(too_old(host))
     }
 
     /// The seconds by which this host's clock is ahead of the median of the hosts that answer.
@@ -186,7 +194,7 @@ impl Witness {
         let others = self.dialer.routes.hosts().into_iter().filter(|other| other.name != self.name);
         let calls: Vec<_> = others.map(|other| (other.name, other.peers)).map(|peer| (open.remove(&peer), peer)).collect();
         let calls = calls.into_iter().map(|(link, (host, address))| async move {
-            let link = self.call(&host, link).await.ok()??;
+            let link = self.call(&host, link).await.ok()?;
             Some(((host, address), link))
         });
         links.0 = futures::future::join_all(calls).await.into_iter().flatten().collect();
@@ -238,8 +246,8 @@ impl Witness {
         }
     }
 
-    /// Sends one report, and returns the connection. `None` for an older build, which is not a witness.
-    async fn call(&self, host: &HostName, link: Option<TlsStream<TcpStream>>) -> io::Result<Option<TlsStream<TcpStream>>> {
+    /// Sends one report, and returns the connection.
+    async fn call(&self, host: &HostName, link: Option<TlsStream<TcpStream>>) -> io::Result<TlsStream<TcpStream>> {
         let progress = self.disk.progress().ok_or_else(|| io::Error::other("the database has no identity"))?;
         let report = Report { database: progress.database, run: self.run.clone(), opened: progress.opened, synced: progress.synced };
         let exchange = async {
@@ -250,19 +258,19 @@ impl Witness {
             let sent = SystemClock.now();
             write_message(&mut link, &serde_json::to_vec(&report)?).await?;
             let response: Response = serde_json::from_slice(&read_message(&mut link).await?)?;
-            if let Some(theirs) = response.time {
-                self.ahead_of.lock().insert(host.clone(), skew::ahead_of(theirs, sent, SystemClock.now()));
-            }
+            self.ahead_of.lock().insert(host.clone(), skew::ahead_of(response.time, sent, SystemClock.now()));
             self.slow_disks.lock().insert(host.clone(), response.slow_disk);
             if response.outdated {
                 self.objector.send_replace(Some(host.clone()));
             }
             io::Result::Ok(link)
         };
-        let link = match tokio::time::timeout(CALL_TIMEOUT, exchange).await? {
-            Err(error) if is_unknown_protocol(&error) => None,
-            link => Some(link?),
-        };
+        let link = tokio::time::timeout(CALL_TIMEOUT, exchange).await?.inspect_err(|error| {
+            if is_from_old_release(error) && self.too_old.send_if_modified(|hosts| hosts.insert(host.clone())) {
+                tracing::error!(error = too_old(host), "refusing to replicate with another host");
+            }
+        })?;
+        self.too_old.send_if_modified(|hosts| hosts.remove(host));
         self.cleared.lock().insert(host.clone());
         Ok(link)
     }
@@ -282,7 +290,28 @@ impl Witness {
     }
 }
 
-pub(crate) fn is_unknown_protocol(error: &io::Error) -> bool {
-    let cause = error.get_ref().and_then(|cause| cause.downcast_ref::<rustls::Error>());
-    matches!(cause, Some(rustls::Error::AlertReceived(AlertDescription::NoApplicationProtocol)))
+/// Up to 0.2.0 a host lacks the protocol, and up to 0.4.0 its response lacks fields.
+fn is_from_old_release(error: &io::Error) -> bool {
+    error.get_ref().is_some_and(|cause| {
+        matches!(cause.downcast_ref(), Some(rustls::Error::AlertReceived(AlertDescription::NoApplicationProtocol)))
+            || cause.downcast_ref().is_some_and(serde_json::Error::is_data)
+    })
+}
+
+fn too_old(host: &HostName) -> String {
+    release::too_old(&format!("host {host}"), "0.4.0 or older")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn response_of_release_0_4_0_is_told_from_that_of_0_5_0_and_from_a_broken_link() {
+        let is_refused = |text: &str| serde_json::from_str::<Response>(text).is_err_and(|error| is_from_old_release(&error.into()));
+        let time = serde_json::json!(Timestamp::from_secs(1));
+        assert!(is_refused(r#"{"outdated": false}"#) && is_refused(&format!(r#"{{"outdated": false, "time": {time}}}"#)));
+        assert!(!is_refused(&format!(r#"{{"outdated": false, "time": {time}, "slow_disk": false}}"#)) && !is_refused(r#"{"outd"#));
+        assert!(!is_from_old_release(&io::ErrorKind::ConnectionReset.into()));
+    }
 }

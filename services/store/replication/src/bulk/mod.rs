@@ -11,8 +11,7 @@
 //! The [`window`] leaves less than 100 ms of data in the link's buffers, and a small frame waits behind no more. A second connection
 //! would not do: its data fills the buffers of the same bottleneck. A frame whose caller has given up leaves the [`queue`] unsent.
 //!
-//! A fragment is a request to a replica that never exists, and an empty one is a ping. Older builds refuse both at once, so they get whole
-//! frames, each with a ping behind it as its acknowledgement.
+//! A fragment is a request to a replica that never exists, and an empty one is a ping.
 //!
 //! A transfer has no deadline. It fails when the link breaks or acknowledges nothing for [`STALL_TIMEOUT`].
 
@@ -37,7 +36,7 @@ pub use self::queue::Flow;
 use self::queue::{Piece, Queue};
 pub use self::reassembly::Reassembly;
 use self::window::{Sent, Window};
-use crate::peers::{CallError, NO_SUCH_REPLICA, Operation, Peers, Route};
+use crate::peers::{CallError, Operation, Peers, Route};
 use crate::transport::{MAX_FRAME_BYTES, NotSent};
 
 /// Larger frames are bulk. This much takes 26 ms at 10 Mbit/s.
@@ -48,9 +47,6 @@ pub const LINK: ReplicaId = ReplicaId(u64::MAX);
 
 /// As long as the failure detector waits for a starved host.
 pub const STALL_TIMEOUT: Duration = crate::liveness::MAX_SILENCE;
-
-/// An older build acknowledges only whole frames, which get the time that they need at this rate.
-const SLOWEST_BYTES_PER_SECOND: f64 = 32_768.0;
 
 /// After this long without bulk, the link is measured again.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -115,52 +111,32 @@ impl Peers {
         Ok(())
     }
 
-    /// Resolves when `host` has read all earlier frames, to whether it reassembles fragments.
-    pub(crate) fn ping(&self, host: &HostName, timeout: Duration) -> impl Future<Output = Result<bool, CallError>> + Send + use<> {
-        self.call_link(host, &[], timeout).map(|answer| match answer {
-            Ok(_) => Ok(true),
-            Err(CallError::NotDone(NO_SUCH_REPLICA)) => Ok(false),
-            Err(error) => Err(error),
-        })
+    /// Resolves when `host` has read all earlier frames.
+    pub(crate) fn ping(&self, host: &HostName) -> impl Future<Output = Result<Bytes, CallError>> + Send + use<> {
+        self.call_link(host, &[])
     }
 
-    fn call_link(&self, host: &HostName, body: &[u8], timeout: Duration) -> impl Future<Output = Result<Bytes, CallError>> + Send + use<> {
+    fn call_link(&self, host: &HostName, body: &[u8]) -> impl Future<Output = Result<Bytes, CallError>> + Send + use<> {
         let route = Route { cluster: ClusterId::system(), from: LINK, to: LINK };
-        self.call_via(Via::Direct, host, &route, Operation::HasRoom, body, timeout)
+        self.call_via(Via::Direct, host, &route, Operation::HasRoom, body, STALL_TIMEOUT)
     }
 
     /// Sends a piece now. The future resolves to whether it was acknowledged, and its timeout begins when it is first polled.
-    fn send_piece(&self, host: &HostName, piece: Piece, as_fragment: bool) -> BoxFuture<'static, bool> {
+    fn send_piece(&self, host: &HostName, piece: Piece) -> BoxFuture<'static, bool> {
         let Piece { id, size, offset, bytes, caller, flow } = piece;
-        let fail = |caller: Option<oneshot::Sender<NotSent>>| caller.map(|caller| caller.send(NotSent));
-        let acknowledged = if as_fragment {
-            let mut w = Writer::with_capacity(bytes.len() + 32);
-            [id, size as u64, offset as u64].into_iter().for_each(|field| w.u64(field));
-            w.0.extend_from_slice(&bytes);
-            let answer = self.call_link(host, &w.0, STALL_TIMEOUT);
-            answer
-                .map(move |answer| {
-                    if matches!(answer, Err(CallError::NotDone(_))) {
-                        fail(caller);
-                    }
-                    answer.is_ok()
-                })
-                .boxed()
-        } else if self.transport.send(host, bytes).is_ok() {
-            let answer = self.ping(host, STALL_TIMEOUT + Duration::from_secs_f64(size as f64 / SLOWEST_BYTES_PER_SECOND));
-            answer
-                .map(move |answer| {
-                    drop(caller);
-                    answer.is_ok()
-                })
-                .boxed()
-        } else {
-            fail(caller);
-            std::future::ready(false).boxed()
-        };
+        let mut w = Writer::with_capacity(bytes.len() + 32);
+        [id, size as u64, offset as u64].into_iter().for_each(|field| w.u64(field));
+        w.0.extend_from_slice(&bytes);
+        let acknowledged = self.call_link(host, &w.0).map(move |answer| {
+            if let (Err(CallError::NotDone(_)), Some(caller)) = (&answer, caller) {
+                // The caller may have given up.
+                let _ = caller.send(NotSent);
+            }
+            answer.is_ok()
+        });
         // Only now may the next frame of the flow bypass the queue.
         drop(flow);
-        acknowledged
+        acknowledged.boxed()
     }
 }
 
@@ -204,19 +180,19 @@ struct InFlight {
 /// Sends what is queued, as the window allows. Returns when the lane is idle, or `None` when the link fails.
 async fn pump(peers: &Weak<Peers>, host: &HostName, queued: &Notify) -> Option<()> {
     let began = Instant::now();
-    let ping = peers.upgrade()?.ping(host, STALL_TIMEOUT);
-    let reassembles = ping.await.ok()?;
+    let ping = peers.upgrade()?.ping(host);
+    ping.await.ok()?;
     let mut window = Window::new(began.elapsed());
     let mut in_flight = VecDeque::new();
     loop {
         {
             let peers = peers.upgrade()?;
-            let limit = if reassembles { window.fragment_bytes() } else { usize::MAX };
+            let limit = window.fragment_bytes();
             while window.has_room()
                 && let Some(piece) = peers.lanes.with_queue(host, |queue| queue.pop(limit))?
             {
                 let sent = window.sent(piece.bytes.len());
-                in_flight.push_back(InFlight { sent, at: Instant::now(), acknowledged: peers.send_piece(host, piece, reassembles) });
+                in_flight.push_back(InFlight { sent, at: Instant::now(), acknowledged: peers.send_piece(host, piece) });
             }
         }
         let Some(oldest) = in_flight.front_mut() else {

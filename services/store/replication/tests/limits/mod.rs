@@ -149,39 +149,3 @@ async fn leader_stops_growth_and_shortens_history_for_a_follower_that_is_short_o
     write(store, "/more", 100_000).await.unwrap();
     assert_eq!(store.history_limit(), 4 << 20);
 }
-
-/// The transport of a level 1 build, which sends no adverts.
-struct WithoutAdverts(Arc<MemoryTransport>);
-
-impl PeerTransport for WithoutAdverts {
-    fn attach(&self, receiver: Weak<dyn FrameReceiver>) {
-        self.0.attach(receiver);
-    }
-
-    fn send(&self, to: &HostName, frame: Bytes) -> Result<(), NotSent> {
-        const RESPONSE_TO_CALL_ZERO: [u8; 3] = [1, 2, 0];
-        if frame.starts_with(&RESPONSE_TO_CALL_ZERO) { Ok(()) } else { self.0.send(to, frame) }
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn rolled_back_member_lowers_the_level_and_gets_responses_that_it_decodes() {
-    let world = World::new(3);
-    let (managers, stores) = three(&world).await;
-    let first = leader(&stores).await;
-    write(&stores[first], "/a", 1).await.unwrap();
-    settle().await;
-    assert!(stores.iter().all(|store| store.format_level() == FormatLevel::CURRENT));
-
-    let old = (first + 1) % 3;
-    managers[old].shutdown().await;
-    let transport = Arc::new(WithoutAdverts(world.network.host(host(old))));
-    let manager =
-        GroupManager::new(HostParts { host: host(old), disk: managers[old].disk().clone(), transport, clock: Arc::new(ManualClock::default()) });
-    let rolled_back = manager.start(world.spec(old, Start::Resume)).await.unwrap();
-    settle().await;
-    assert_eq!(stores[first].format_level(), FormatLevel::BASE);
-    stores[first].set_quota(1);
-    assert!(matches!(write(&rolled_back, "/b", 1).await, Err(CommitError::DiskFull)));
-    assert!(matches!(write(&stores[(first + 2) % 3], "/b", 1).await, Err(CommitError::QuotaExceeded)));
-}

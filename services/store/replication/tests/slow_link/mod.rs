@@ -16,16 +16,8 @@ const MIB: usize = 1 << 20;
 const BYTES_PER_SECOND: u32 = 1_250_000;
 const SLOW: usize = 2;
 
-/// The build that the slow host runs.
-#[derive(Clone, Copy, PartialEq)]
-enum Build {
-    Current,
-    /// Knows no fragments and pings, and refuses them like any request to a replica that it does not have.
-    Older,
-}
-
 /// Counts the bytes for the slow host.
-struct Metered(Arc<MemoryTransport>, Arc<AtomicUsize>, Build);
+struct Metered(Arc<MemoryTransport>, Arc<AtomicUsize>);
 
 impl PeerTransport for Metered {
     fn attach(&self, receiver: Weak<dyn FrameReceiver>) {
@@ -37,13 +29,7 @@ impl PeerTransport for Metered {
             return self.0.send(to, frame);
         }
         self.1.fetch_add(frame.len(), Ordering::Relaxed);
-        let mut frame = frame.to_vec();
-        if self.2 == Build::Older
-            && let Some(at) = frame.windows(7).take(16).position(|bytes| bytes == b"system\xff")
-        {
-            frame[at + 6] = 0xfe;
-        }
-        self.0.send(to, frame.into())
+        self.0.send(to, frame)
     }
 }
 
@@ -67,11 +53,11 @@ fn put_random(first_key: usize, values: usize, bytes: usize) -> Command {
 }
 
 impl Hosts {
-    async fn new(build: Build) -> Self {
+    async fn new() -> Self {
         let (world, sent) = (World::new(3), Arc::new(AtomicUsize::new(0)));
         let (mut managers, mut large, mut small) = (Vec::new(), Vec::new(), Vec::new());
         for i in 0..3 {
-            let transport = Arc::new(Metered(world.network.host(host(i)), sent.clone(), build));
+            let transport = Arc::new(Metered(world.network.host(host(i)), sent.clone()));
             let parts = HostParts { host: host(i), disk: HostDisk::simulated(&world.disks[i]), transport, clock: Arc::new(ManualClock::default()) };
             managers.push(GroupManager::with_limits(parts, Limits { log: LogLimits { entries: 100, kept: 20 }, ..Limits::default() }));
         }
@@ -129,7 +115,7 @@ impl Hosts {
 #[tokio::test(start_paused = true)]
 async fn a_catch_up_sends_each_entry_once_and_does_not_delay_a_neighbour() {
     for (value_bytes, limit) in [(100, 400), (50_000, 600)] {
-        let mut hosts = Hosts::new(Build::Current).await;
+        let mut hosts = Hosts::new().await;
         hosts.fall_behind(12, 0).await;
         let began = Instant::now();
         let slowest = hosts.slowest_request_during_catch_up(value_bytes).await;
@@ -140,24 +126,10 @@ async fn a_catch_up_sends_each_entry_once_and_does_not_delay_a_neighbour() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_older_build_gets_whole_frames_one_at_a_time() {
-    let mut hosts = Hosts::new(Build::Older).await;
-    hosts.fall_behind(12, 0).await;
-    let watching = async {
-        sleep(Duration::from_secs(5)).await;
-        assert!(hosts.sent_mebibytes() < 8.0, "the link has carried 6 MiB, and {} were sent", hosts.sent_mebibytes());
-    };
-    let revision = hosts.large[0].outline().revision();
-    let (caught_up, ()) = tokio::join!(hosts.large[SLOW].wait_for(revision, Duration::from_secs(13)), watching);
-    caught_up.unwrap();
-    assert!((12.0..12.2).contains(&hosts.sent_mebibytes()), "{} MiB", hosts.sent_mebibytes());
-}
-
-#[tokio::test(start_paused = true)]
 async fn a_snapshot_keeps_its_finished_parts_when_the_link_breaks() {
     let mut sent = Vec::new();
     for breaks in [false, true] {
-        let mut hosts = Hosts::new(Build::Current).await;
+        let mut hosts = Hosts::new().await;
         hosts.fall_behind(6, 400).await;
         if breaks {
             sleep(Duration::from_secs(5)).await;
@@ -176,7 +148,7 @@ async fn a_snapshot_keeps_its_finished_parts_when_the_link_breaks() {
 
 #[tokio::test(start_paused = true)]
 async fn a_forwarded_write_that_needs_longer_than_the_usual_deadline_commits() {
-    let hosts = Hosts::new(Build::Current).await;
+    let hosts = Hosts::new().await;
     (0..3).for_each(|i| hosts.world.network.limit_rate(&host(i), BYTES_PER_SECOND));
     let began = Instant::now();
     hosts.large[SLOW].commit(put_random(0, 8, MIB)).await.unwrap();
@@ -186,7 +158,7 @@ async fn a_forwarded_write_that_needs_longer_than_the_usual_deadline_commits() {
 
 #[tokio::test(start_paused = true)]
 async fn a_replica_reports_that_it_is_far_behind_and_the_leader_reports_the_link() {
-    let mut hosts = Hosts::new(Build::Current).await;
+    let mut hosts = Hosts::new().await;
     hosts.fall_behind(16, 0).await;
     sleep(Duration::from_secs(8)).await;
     assert_eq!([&hosts.large[SLOW], &hosts.large[1], &hosts.small[SLOW]].map(|store| *store.far_behind().borrow()), [true, false, false]);

@@ -3,6 +3,7 @@
 use std::marker::PhantomData;
 
 use serde_json::{Value, json};
+use wheelhouse_base::release::Release;
 
 use super::{ALL, SettingType};
 use crate::fleet::Role;
@@ -37,6 +38,7 @@ pub(super) const OMITTED: Setting = Setting {
     is_cloned: false,
     is_undeleted: true,
     is_permanent: false,
+    needs: Release::PREVIOUS,
     canonical: |text| Ok(text.into()),
 };
 
@@ -86,6 +88,8 @@ pub struct Setting {
     pub is_undeleted: bool,
     /// Whether a value that is set must stay. For a setting with a field in the spec, the spec's validation decides instead.
     pub is_permanent: bool,
+    /// The [level](crate::fleet::level) that a value other than the default needs: the release that added it.
+    pub needs: Release,
     pub(super) canonical: fn(&str) -> Result<Value, String>,
 }
 

@@ -7,8 +7,7 @@
 //! ```
 //!
 //! An object stores a setting in its spec if that has a field of the name. Otherwise it uses the
-//! annotation `settings.fleet.wheelhouse.dev/NAME`, in JSON. The specs get no further fields: their
-//! structs are public, and an older host drops unknown fields whereas it keeps annotations.
+//! annotation `settings.fleet.wheelhouse.dev/NAME`, in JSON.
 //!
 //! Values stay JSON on their way, so a build also carries the settings of a newer one. Code that acts on a setting
 //! gets its Rust type from [`ClusterSettings::read`].
@@ -112,10 +111,6 @@ impl ClusterSettings {
         self.0.retain(|name, _| Setting::named(name).is_none_or(is_inherited));
         self
     }
-
-    pub(in crate::fleet) fn names(&self) -> impl Iterator<Item = &str> {
-        self.0.keys().map(String::as_str)
-    }
 }
 
 impl Cluster {
@@ -141,19 +136,9 @@ impl Cluster {
         self
     }
 
-    /// The spec, including the fields that a host of release 0.2.0 has dropped.
-    pub fn whole_spec(&self) -> ClusterSpec {
-        let unless_empty = |list: Vec<String>| Some(list).filter(|list| !list.is_empty());
-        let mut spec = self.spec.clone();
-        spec.additional_pod_cidrs = spec.additional_pod_cidrs.or_else(|| unless_empty(self.additional_pod_cidrs()));
-        spec.allowed_addresses = spec.allowed_addresses.or_else(|| unless_empty(self.allowed_addresses()));
-        spec.public_issuer = spec.public_issuer.or_else(|| self.public_issuer().map(str::to_owned));
-        spec
-    }
-
     /// The fields of the spec and the other settings, side by side in one JSON object.
     pub fn fields(&self) -> Value {
-        let mut fields = json!(self.whole_spec());
+        let mut fields = json!(self.spec);
         for (name, value) in ClusterSettings::annotated(&self.metadata).0.into_iter().filter(|(name, _)| !is_cluster_field(name)) {
             fields[name] = value;
         }

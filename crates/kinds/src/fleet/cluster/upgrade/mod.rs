@@ -20,7 +20,8 @@ use wheelhouse_schema::Schema;
 use super::backup::OriginKind;
 use super::{Cluster, VERSIONS};
 use crate::fleet::conditions::{self, READY, reason};
-use crate::fleet::{Host, schema as shapes};
+use crate::fleet::level::{self, NeedsLevel, ServiceLevel};
+use crate::fleet::schema as shapes;
 use crate::kind::Verdict;
 
 pub use report::{Finding, MAX_FINDINGS, Report, Severity};
@@ -109,12 +110,6 @@ impl Cluster {
     }
 }
 
-/// The minors that every host offers, oldest first. Only these take new clusters and upgrades. A host that has never reported does not count.
-pub fn offered<'a>(hosts: impl IntoIterator<Item = &'a Host>) -> Vec<Minor> {
-    let hosts: Vec<&Host> = hosts.into_iter().filter(|host| host.status.is_some()).collect();
-    Minor::all().filter(|minor| hosts.iter().all(|host| host.offers(minor.name()))).collect()
-}
-
 /// What a tenant asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Direction {
@@ -150,8 +145,8 @@ pub enum Refusal {
     Older { from: Minor, to: Minor },
     #[error("cannot upgrade from {from} to {to} in one step; upgrade to {next} first")]
     Jump { from: Minor, to: Minor, next: Minor },
-    #[error("Kubernetes {0} is not offered until all hosts of the service are upgraded")]
-    NotOffered(Minor),
+    #[error(transparent)]
+    NotOffered(#[from] NeedsLevel),
     #[error("the cluster has no upgrade to roll back")]
     NoUpgrade,
     #[error("the upgrade could be rolled back only until {}", rfc3339(*.0))]
@@ -161,12 +156,12 @@ pub enum Refusal {
 impl Refusal {
     /// Whether the cluster's state refuses the order (409). Otherwise the order names a wrong minor.
     pub fn is_conflict(&self) -> bool {
-        !matches!(self, Self::Unchanged(_) | Self::Newest(_) | Self::Older { .. } | Self::Jump { .. } | Self::NotOffered(_))
+        !matches!(self, Self::Unchanged(_) | Self::Newest(_) | Self::Older { .. } | Self::Jump { .. })
     }
 }
 
 /// The order to write into `spec.upgrade`, with the id `id`. If the same order is running already, returns that one, with its own id.
-pub fn decide(cluster: &Cluster, direction: Direction, force: bool, id: &str, offered: &[Minor], now: Timestamp) -> Result<Upgrade, Refusal> {
+pub fn decide(cluster: &Cluster, direction: Direction, force: bool, id: &str, level: ServiceLevel, now: Timestamp) -> Result<Upgrade, Refusal> {
     if let Some(running) = cluster.pending_upgrade() {
         let is_same = match direction {
             Direction::Upgrade(to) => !running.is_rollback() && to.is_none_or(|to| to.name() == running.to),
@@ -188,9 +183,7 @@ pub fn decide(cluster: &Cluster, direction: Direction, force: bool, id: &str, of
         (Direction::Upgrade(Some(to)), Some(next)) if to != next => return Err(Refusal::Jump { from, to, next }),
         (Direction::Upgrade(_), next) => next.ok_or(Refusal::Newest(from))?,
     };
-    if !offered.contains(&to) {
-        return Err(Refusal::NotOffered(to));
-    }
+    level.require(format_args!("Kubernetes {to}"), level::release_of(to))?;
     Ok(Upgrade { id: id.to_owned(), from: from.name().to_owned(), to: to.name().to_owned(), force })
 }
 
@@ -249,7 +242,7 @@ pub(super) fn validate(new: &Cluster, old: Option<&Cluster>, now: Timestamp, ver
     }
 }
 
-/// The hosts are not known here. The fleet fails an order that a member's host does not offer.
+/// The level is not known here. The fleet fails an order that a member's host cannot prepare for.
 fn may_replace(order: Option<&Upgrade>, old: &Cluster, now: Timestamp) -> Result<(), String> {
     if let Some(running) = old.pending_upgrade() {
         return Err(Refusal::AnotherOrder { from: running.from.clone(), to: running.to.clone() }.to_string());
@@ -261,10 +254,10 @@ fn may_replace(order: Option<&Upgrade>, old: &Cluster, now: Timestamp) -> Result
     }
     let to = order.to.parse::<Minor>().map_err(|error| error.to_string())?;
     let direction = if order.is_rollback() { Direction::Rollback } else { Direction::Upgrade(Some(to)) };
-    let allowed = decide(old, direction, order.force, &order.id, &[to], now);
+    let allowed = decide(old, direction, order.force, &order.id, ServiceLevel::NEWEST, now);
     match allowed {
         Ok(allowed) if allowed == *order => Ok(()),
-        Ok(_) | Err(Refusal::NotOffered(_)) => Err(format!("must go one minor from {}", old.spec.version)),
+        Ok(_) => Err(format!("must go one minor from {}", old.spec.version)),
         Err(refusal) => Err(refusal.to_string()),
     }
 }

@@ -29,7 +29,7 @@ fn to(version: &str) -> Direction {
 }
 
 fn decided(cluster: &Cluster, direction: Direction) -> String {
-    let order = decide(cluster, direction, false, "new", &Minor::all().collect::<Vec<_>>(), NOW);
+    let order = decide(cluster, direction, false, "new", ServiceLevel::NEWEST, NOW);
     order.map_or_else(|refusal| refusal.to_string(), |order| format!("{} {} {}", order.id, order.from, order.to))
 }
 
@@ -68,7 +68,7 @@ fn running_order_is_repeated_and_another_is_refused() {
     let running = cluster("v1.36", order("old", "v1.35", "v1.36"), json!({}));
     assert_eq!([decided(&running, NEXT), decided(&running, to("v1.36"))], ["old v1.35 v1.36"; 2]);
     for (direction, force) in [(to("v1.37"), false), (Direction::Rollback, false), (NEXT, true)] {
-        assert!(matches!(decide(&running, direction, force, "new", &[], NOW), Err(Refusal::AnotherOrder { .. })));
+        assert!(matches!(decide(&running, direction, force, "new", ServiceLevel::NEWEST, NOW), Err(Refusal::AnotherOrder { .. })));
     }
 }
 
@@ -82,19 +82,6 @@ fn no_order_during_a_restore_an_import_or_a_suspension() {
     ] {
         assert!(refusal.is_conflict());
         assert_eq!(decided(&cluster("v1.36", spec, status), NEXT), refusal.to_string());
-    }
-}
-
-#[test]
-fn minor_is_offered_once_all_hosts_list_it() {
-    let host = |status: Value| serde_json::from_value::<Host>(json!({"status": status})).unwrap();
-    let listing = |incarnation: &str| host(json!({"incarnation": incarnation, "minors": {"incarnation": "a", "offered": VERSIONS}}));
-    assert_eq!(offered([&listing("a"), &host(Value::Null)]).len(), Minor::COUNT);
-    // An older build lists nothing, and keeps the list of the newer build that ran before it.
-    for older in [host(json!({"incarnation": "a"})), listing("b")] {
-        let offered = offered([&listing("a"), &older]);
-        assert_eq!(offered, [Minor::UNRECORDED]);
-        assert!(matches!(decide(&plain("v1.36"), NEXT, false, "new", &offered, NOW), Err(Refusal::NotOffered(_))));
     }
 }
 
