@@ -203,7 +203,7 @@ fn kind_modules(code: &str, root: &str) -> Vec<String> {
 
 /// Lists the imports of a kind, and the strings that equal a kind's name or plural.
 fn mentions_of_kinds(path: &str) -> Vec<String> {
-    let registry = Registry::new(Profile::System);
+    let registry = Registry::of(Profile::System, wheelhouse_schema::Minor::UNRECORDED);
     let names = registry.entries().iter().flat_map(|entry| [entry.info().kind, entry.info().plural]);
     let literals: BTreeSet<String> = names.map(|name| format!("{name:?}")).collect();
     let mut found = Vec::new();

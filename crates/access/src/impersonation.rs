@@ -39,17 +39,8 @@ pub struct Impersonated {
 /// Reads the headers and authorizes every part of them. `None` means that the request does not impersonate.
 ///
 /// `attributes` are the request's, with the requestor as their user; `authorize` decides as for any request. Incomplete headers are
-/// answered 400, a refusal 403.
+/// answered 400, a refusal 403. `minor` is called only for a request that impersonates.
 pub fn impersonate(
-    headers: &HeaderMap,
-    attributes: &Attributes<'_>,
-    authorize: &dyn Fn(&Attributes<'_>) -> Decision,
-) -> Answer<Option<Impersonated>> {
-    impersonate_in(|| Minor::UNRECORDED, headers, attributes, authorize)
-}
-
-/// [`impersonate`] in a cluster of any minor. `minor` is called only for a request that impersonates.
-pub fn impersonate_in(
     minor: impl FnOnce() -> Minor,
     headers: &HeaderMap,
     attributes: &Attributes<'_>,
@@ -385,7 +376,7 @@ mod tests {
             (&[("Impersonate-User", "jane"), ("Impersonate-Group", "system:masters")], "jane", &["system:masters", "system:authenticated"]),
         ];
         for (pairs, name, groups) in cases {
-            let found = impersonate(&headers(pairs), &review(&admin), &allow).unwrap().unwrap();
+            let found = impersonate(|| Minor::UNRECORDED, &headers(pairs), &review(&admin), &allow).unwrap().unwrap();
             assert_eq!((found.user.name.as_str(), found.user.groups.iter().map(String::as_str).collect::<Vec<_>>()), (name, groups.to_vec()));
         }
         let pairs = [
@@ -394,7 +385,7 @@ mod tests {
             ("Impersonate-Extra-Scopes", "b"),
             ("Impersonate-Extra-Acme%2Fproject", "p"),
         ];
-        let found = impersonate(&headers(&pairs), &review(&admin), &allow).unwrap().unwrap();
+        let found = impersonate(|| Minor::UNRECORDED, &headers(&pairs), &review(&admin), &allow).unwrap().unwrap();
         assert_eq!(found.user.extra["scopes"], ["a", "b"]);
         assert_eq!(found.user.extra["acme/project"], ["p"]);
         // `scopes` is no domain-prefixed key, so only the legacy mode can allow it.
@@ -404,7 +395,7 @@ mod tests {
     #[test]
     fn headers_without_a_user_are_refused() {
         let admin = User::default();
-        let refused = |pairs: &[(&str, &str)]| impersonate(&headers(pairs), &review(&admin), &allow).unwrap_err();
+        let refused = |pairs: &[(&str, &str)]| impersonate(|| Minor::UNRECORDED, &headers(pairs), &review(&admin), &allow).unwrap_err();
         assert_eq!(
             refused(&[("Impersonate-Group", "dev")]).message,
             "requested &user.DefaultInfo{Name:\"\", UID:\"\", Groups:[]string{\"dev\"}, Extra:map[string][]string(nil)} without impersonating a user name"
@@ -418,7 +409,7 @@ mod tests {
     #[test]
     fn the_first_refusal_is_told() {
         let anonymous = User::anonymous();
-        let status = impersonate(&headers(&[("Impersonate-User", "jane")]), &review(&anonymous), &deny).unwrap_err();
+        let status = impersonate(|| Minor::UNRECORDED, &headers(&[("Impersonate-User", "jane")]), &review(&anonymous), &deny).unwrap_err();
         assert_eq!(
             status.message,
             "selfsubjectreviews.authentication.k8s.io is forbidden: User \"system:anonymous\" cannot impersonate-on:user-info:create resource \
@@ -434,9 +425,12 @@ mod tests {
             ("impersonate", Target::Resource { group: "", resource: "users", name: "jane", .. }) => Decision::Allow { reason: String::new() },
             _ => Decision::NoOpinion { reason: String::new() },
         };
-        let found = impersonate(&headers(&[("Impersonate-User", "jane")]), &review(&boss), &legacy).unwrap().unwrap();
+        let found = impersonate(|| Minor::UNRECORDED, &headers(&[("Impersonate-User", "jane")]), &review(&boss), &legacy).unwrap().unwrap();
         assert_eq!(found.constraint, "");
-        assert!(impersonate(&headers(&[("Impersonate-User", "jane"), ("Impersonate-Group", "g")]), &review(&boss), &legacy).is_err());
+        assert!(
+            impersonate(|| Minor::UNRECORDED, &headers(&[("Impersonate-User", "jane"), ("Impersonate-Group", "g")]), &review(&boss), &legacy)
+                .is_err()
+        );
     }
 
     #[test]
@@ -447,9 +441,9 @@ mod tests {
             "impersonate-on:associated-node:create" | "impersonate:associated-node" => Decision::Allow { reason: String::new() },
             _ => Decision::NoOpinion { reason: String::new() },
         };
-        let found = impersonate(&headers(&[("Impersonate-User", "system:node:n1")]), &review(&agent), &own).unwrap().unwrap();
+        let found = impersonate(|| Minor::UNRECORDED, &headers(&[("Impersonate-User", "system:node:n1")]), &review(&agent), &own).unwrap().unwrap();
         assert_eq!(found.user.groups, ["system:nodes", "system:authenticated"]);
         assert_eq!(found.constraint, "impersonate:associated-node");
-        assert!(impersonate(&headers(&[("Impersonate-User", "system:node:n2")]), &review(&agent), &own).is_err());
+        assert!(impersonate(|| Minor::UNRECORDED, &headers(&[("Impersonate-User", "system:node:n2")]), &review(&agent), &own).is_err());
     }
 }

@@ -46,11 +46,6 @@ pub struct Registry {
 }
 
 impl Registry {
-    /// [`Registry::of`] for 1.36.
-    pub fn new(profile: Profile) -> Self {
-        Self::of(profile, Minor::UNRECORDED)
-    }
-
     /// The built-in kinds of `minor`, and for the system's control plane the fleet's.
     pub fn of(profile: Profile, minor: Minor) -> Self {
         let mut entries = Vec::new();
@@ -317,7 +312,7 @@ mod tests {
     #[test]
     fn every_resource_is_discovered_as_upstreams() {
         let recorded: Vec<&str> = DISCOVERY.lines().collect();
-        let registry = Registry::new(Profile::Tenant);
+        let registry = Registry::of(Profile::Tenant, Minor::UNRECORDED);
         let mine = lines(&registry);
         for line in &mine {
             assert!(recorded.contains(&line.as_str()), "not as recorded: {line}");
@@ -357,7 +352,7 @@ mod tests {
 
     #[test]
     fn groups_come_by_priority_and_versions_by_preference() {
-        let groups = Registry::new(Profile::Tenant).groups();
+        let groups = Registry::of(Profile::Tenant, Minor::UNRECORDED).groups();
         assert_eq!((groups[0].name, groups[0].priority), ("", 18_000));
         assert_eq!((groups[1].name, groups[1].priority), ("apiregistration.k8s.io", 17_900));
         assert!(groups.is_sorted_by(|a, b| a.priority >= b.priority));
@@ -365,7 +360,7 @@ mod tests {
 
     #[test]
     fn a_kind_is_found_by_both_names_and_in_every_version() {
-        let registry = Registry::new(Profile::Tenant);
+        let registry = Registry::of(Profile::Tenant, Minor::UNRECORDED);
         let deployment = registry.resource("apps", "v1", "deployments").expect("served");
         assert_eq!(deployment.info().kind, "Deployment");
         assert!(registry.kind("apps", "v1", "Deployment").is_some());

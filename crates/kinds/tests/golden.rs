@@ -12,7 +12,7 @@ use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::{Entry, KindInfo, NameRule, Profile, Registry, RequestContext, Requester, Scope, scale};
 use wheelhouse_meta::field::{ErrorList, Path};
 use wheelhouse_meta::validation::{NameFormat, object_meta_create, object_meta_update};
-use wheelhouse_schema::{FieldValidation, catalog, decode_value, normalise};
+use wheelhouse_schema::{FieldValidation, decode_value, normalise, struct_catalog};
 
 /// Recorded answers that are known not to be met, each with the reason.
 const UNMET: &[(&str, &str)] = &[
@@ -139,13 +139,13 @@ impl Player<'_> {
     fn context(&self) -> RequestContext<'_> {
         let (subresource, group, version) = (self.text("subresource"), self.text("group"), self.text("version"));
         let user = Some(Requester { name: "admin", uid: "", groups: &*GROUPS, extra: Some(&EXTRA) });
-        RequestContext { now: Timestamp::from_secs(NOW.as_secs() - 60), user, seed: 1, subresource, group, version, raw: None }
+        RequestContext { now: Timestamp::from_secs(NOW.as_secs() - 60), user, seed: 1, subresource, group, version, ..RequestContext::default() }
     }
 
     /// As a body comes in: decoded, defaulted, of the stored version.
     fn decode(&self, body: Value) -> Result<Value, String> {
         let info = self.entry.info();
-        let schema = &catalog().kind(self.entry.group, self.entry.version, info.kind).expect("a built-in kind").schema;
+        let schema = &struct_catalog().kind(self.entry.group, self.entry.version, info.kind).expect("a built-in kind").schema;
         let mut value = decode_value(body, schema, FieldValidation::Ignore).map_err(|e| e.to_string())?.value;
         normalise(&mut value, schema);
         let kind = self.entry.kind().expect("a stored kind");
@@ -377,7 +377,7 @@ fn difference(got: &Value, expected: &Value, path: &str) -> Option<String> {
 
 #[test]
 fn kinds_answer_as_recorded() {
-    let registry = Registry::new(Profile::Tenant);
+    let registry = Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED);
     let only = std::env::var("GOLDEN_ONLY").unwrap_or_default();
     let mut totals: BTreeMap<String, (usize, usize)> = BTreeMap::new();
     let mut failures = Vec::new();

@@ -16,8 +16,6 @@ pub enum IntOrString {
 /// Why an IntOrString has no value, in upstream's words.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ScaleError {
-    #[error("nil value for IntOrString")]
-    Missing,
     #[error("invalid value for IntOrString: invalid type: string is not a percentage")]
     NotAPercentage,
     #[error("invalid value for IntOrString: invalid value {}: strconv.Atoi: parsing {}: invalid syntax", quote(.text), quote(.digits))]
@@ -54,16 +52,6 @@ impl IntOrString {
         let scaled = if round_up && product.rem_euclid(100) != 0 { quotient + 1 } else { quotient };
         Ok(i64::try_from(scaled).unwrap_or(i64::MAX))
     }
-
-    /// Whether this is text ending in a percent sign.
-    pub fn is_percent(&self) -> bool {
-        matches!(self, Self::String(s) if s.ends_with('%'))
-    }
-}
-
-/// `intstr.GetScaledValueFromIntOrPercent` over a field of an object; absent and null are errors.
-pub fn scaled_field(value: Option<&Value>, total: i64, round_up: bool) -> Result<i64, ScaleError> {
-    value.and_then(IntOrString::from_json).ok_or(ScaleError::Missing)?.scaled(total, round_up)
 }
 
 impl fmt::Display for IntOrString {
@@ -95,7 +83,5 @@ mod tests {
             percent("a%").scaled(1, true).unwrap_err().to_string(),
             "invalid value for IntOrString: invalid value \"a%\": strconv.Atoi: parsing \"a\": invalid syntax"
         );
-        assert_eq!(scaled_field(Some(&json!("50%")), 3, true), Ok(2));
-        assert_eq!(scaled_field(None, 3, true), Err(ScaleError::Missing));
     }
 }

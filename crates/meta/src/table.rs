@@ -14,8 +14,6 @@ use crate::time;
 pub const NONE: &str = "<none>";
 /// The cell of something that is not known yet, such as a time that is not set.
 pub const UNKNOWN: &str = "<unknown>";
-/// The cell of an optional number or name that is absent.
-pub const UNSET: &str = "<unset>";
 
 /// Which object a row carries.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -51,11 +49,6 @@ pub fn age(at: Option<Timestamp>, now: Timestamp) -> String {
     at.map_or_else(|| UNKNOWN.to_owned(), |at| human_duration((now.as_micros() - at.as_micros()) / 1_000_000))
 }
 
-/// The age of an RFC 3339 field of an object.
-pub fn age_of(value: Option<&Value>, now: Timestamp) -> String {
-    age(time::from_json(value), now)
-}
-
 /// A `LabelSelector` object as one cell: `a=b,c in (d)`, or `<none>`.
 pub fn selector_cell(selector: Option<&Value>) -> String {
     match LabelSelector::from_object(selector) {
@@ -63,16 +56,6 @@ pub fn selector_cell(selector: Option<&Value>) -> String {
         Ok(selector) => selector.to_string(),
         Err(_) => "<error>".to_owned(),
     }
-}
-
-/// At most `max` items and how many there are beyond: `a,b + 3 more...`; `<none>` for none.
-pub fn list_cell<S: AsRef<str>>(items: &[S], max: usize) -> String {
-    if items.is_empty() {
-        return NONE.to_owned();
-    }
-    let shown: Vec<&str> = items.iter().take(max).map(AsRef::as_ref).collect();
-    let shown = shown.join(",");
-    if items.len() > max { format!("{shown} + {} more...", items.len() - max) } else { shown }
 }
 
 /// An object reduced to its metadata. `version` is `meta.k8s.io/v1` or its beta.
@@ -90,9 +73,6 @@ mod tests {
         let now = Timestamp::from_secs(1000);
         assert_eq!(age(Some(Timestamp::from_secs(400)), now), "10m");
         assert_eq!(age(None, now), "<unknown>");
-        assert_eq!(age_of(Some(&json!("1970-01-01T00:16:35Z")), now), "5s");
-        assert_eq!(list_cell(&["a", "b", "c"], 2), "a,b + 1 more...");
-        assert_eq!(list_cell::<&str>(&[], 2), "<none>");
         assert_eq!(selector_cell(Some(&json!({"matchLabels": {"a": "b"}}))), "a=b");
         assert_eq!(selector_cell(None), "<none>");
         assert_eq!(selector_cell(Some(&json!({"matchExpressions": [{"key": "a", "operator": "?"}]}))), "<error>");

@@ -53,8 +53,10 @@ pub(crate) fn rows() -> &'static [Struct] {
     &table().rows
 }
 
-/// The types of v1.36.
-pub fn catalog() -> &'static Catalog {
+/// The types that the structs of `k8s-openapi` follow. It also serves for those that every minor shares, such as `ObjectMeta`.
+///
+/// A cluster's own kinds are in [`catalog_of`] its minor.
+pub fn struct_catalog() -> &'static Catalog {
     catalog_of(Minor::UNRECORDED)
 }
 
@@ -137,7 +139,7 @@ mod tests {
     use crate::types::{ListKind, Presence, Scalar, Slot};
 
     fn schema(group: &str, version: &str, kind: &str) -> Schema {
-        catalog().kind(group, version, kind).unwrap_or_else(|| panic!("{kind}")).schema.clone()
+        struct_catalog().kind(group, version, kind).unwrap_or_else(|| panic!("{kind}")).schema.clone()
     }
 
     #[test]
@@ -181,7 +183,7 @@ mod tests {
 
     #[test]
     fn presence_follows_the_tags() {
-        let meta = catalog().object_meta();
+        let meta = struct_catalog().object_meta();
         assert_eq!(meta.field("creationTimestamp").unwrap().presence, Presence::OmitZero);
         assert_eq!(meta.field("name").unwrap().presence, Presence::OmitEmpty);
         let role = schema("rbac.authorization.k8s.io", "v1", "Role");
@@ -190,13 +192,13 @@ mod tests {
 
     #[test]
     fn machinery_kinds_are_found_in_every_version() {
-        assert!(catalog().kind("apps", "v1", "DeleteOptions").is_some());
-        assert!(catalog().kind("", "v1", "Status").is_some());
-        assert!(catalog().kind("batch", "v1", "WatchEvent").is_some());
-        assert!(catalog().kind("meta.k8s.io", "v1", "PartialObjectMetadataList").is_some());
-        assert!(catalog().kind("apps", "v1", "Status").is_none());
-        assert!(catalog().kind("", "v1", "PodList").unwrap().schema.child("items").unwrap().items().is_some());
-        assert!(matches!(catalog().kind("autoscaling", "v1", "Scale").unwrap().schema.child("spec"), Some(Schema::Struct(_))));
+        assert!(struct_catalog().kind("apps", "v1", "DeleteOptions").is_some());
+        assert!(struct_catalog().kind("", "v1", "Status").is_some());
+        assert!(struct_catalog().kind("batch", "v1", "WatchEvent").is_some());
+        assert!(struct_catalog().kind("meta.k8s.io", "v1", "PartialObjectMetadataList").is_some());
+        assert!(struct_catalog().kind("apps", "v1", "Status").is_none());
+        assert!(struct_catalog().kind("", "v1", "PodList").unwrap().schema.child("items").unwrap().items().is_some());
+        assert!(matches!(struct_catalog().kind("autoscaling", "v1", "Scale").unwrap().schema.child("spec"), Some(Schema::Struct(_))));
     }
 
     #[test]
@@ -259,15 +261,15 @@ mod tests {
                 }
             }
         }
-        assert_eq!(catalog().structs().len(), catalog().by_definition.len());
+        assert_eq!(struct_catalog().structs().len(), struct_catalog().by_definition.len());
     }
 
     /// What the number of types and the size of the text say about the build; a jump needs a look.
     #[test]
     fn the_whole_table_loads() {
-        assert!(catalog().structs().len() > 600);
-        assert!(catalog().kinds().len() > 150);
-        for kind in catalog().kinds().iter().filter(|k| k.kind != "WatchEvent") {
+        assert!(struct_catalog().structs().len() > 600);
+        assert!(struct_catalog().kinds().len() > 150);
+        for kind in struct_catalog().kinds().iter().filter(|k| k.kind != "WatchEvent") {
             assert!(matches!(&kind.schema, Schema::Struct(s) if s.field("kind").is_some()), "{}", kind.kind);
         }
     }

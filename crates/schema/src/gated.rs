@@ -15,7 +15,7 @@ use serde_json::Value;
 
 use crate::catalog::rows;
 use crate::types::{Field, Schema, Struct, StructRef};
-use crate::{Gate, Minor, catalog, normalise};
+use crate::{Gate, Minor, normalise, struct_catalog};
 
 /// Gates that are off in every minor, and whose fields no kind drops.
 const ALPHA: [Gate; 3] = [Gate::DRAListTypeAttributes, Gate::DRANodeAllocatableResources, Gate::ImageVolumeWithDigest];
@@ -167,7 +167,7 @@ fn plan(minor: Minor) -> Box<Steps> {
 
 fn is_covered(of: &Struct, field: &Field, gate: Gate) -> bool {
     let is_ever_on = Minor::all().any(|minor| minor.has(gate));
-    is_ever_on || ALPHA.contains(&gate) || catalog().definition(&of.definition).is_none_or(|typed| typed.field(&field.name).is_none())
+    is_ever_on || ALPHA.contains(&gate) || struct_catalog().definition(&of.definition).is_none_or(|typed| typed.field(&field.name).is_none())
 }
 
 #[cfg(test)]

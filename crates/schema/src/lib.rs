@@ -32,7 +32,7 @@ pub mod shortcuts {
     pub use crate::quantity::text::compare as plain_quantity;
 }
 
-pub use catalog::{Catalog, Kind, catalog, catalog_of};
+pub use catalog::{Catalog, Kind, catalog_of, struct_catalog};
 pub use decode::{DecodeError, Decoded, FieldValidation, MAX_DEPTH, MAX_PROBLEMS, MAX_VALUES, decode, decode_value, json_type, prune, strict_error};
 pub use gate::Gate;
 pub use minor::{MAX_KUBELET_SKEW, Minor, UnknownMinor, minor_number};

@@ -29,7 +29,7 @@ impl Minor {
     pub const NEWEST: Self = Self(Self::OLDEST.0 + Self::COUNT as u8 - 1);
     /// What a new cluster gets that names no minor.
     pub const FOR_NEW_CLUSTERS: Self = Self(36);
-    /// The minor of a cluster that has no record of one, and of every function that takes none. It never changes.
+    /// The minor of a cluster that has no record of one. It never changes.
     pub const UNRECORDED: Self = Self(36);
 
     /// Oldest first.

@@ -51,7 +51,7 @@ pub fn normalise(value: &mut Value, schema: &Schema) {
             }
         }
         (Value::Object(_), Schema::Choice(_)) => {
-            if let Some(props) = crate::catalog().definition(crate::types::JSON_SCHEMA_PROPS) {
+            if let Some(props) = crate::struct_catalog().definition(crate::types::JSON_SCHEMA_PROPS) {
                 normalise(value, &props);
             }
         }
@@ -167,10 +167,10 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::catalog;
+    use crate::struct_catalog;
 
     fn normalised(group: &str, version: &str, kind: &str, mut value: Value) -> Value {
-        let schema = &catalog().kind(group, version, kind).unwrap().schema;
+        let schema = &struct_catalog().kind(group, version, kind).unwrap().schema;
         normalise(&mut value, schema);
         let once = value.clone();
         normalise(&mut value, schema);
@@ -232,7 +232,7 @@ mod tests {
 
     #[test]
     fn samples_of_every_kind_become_canonical() {
-        for (seed, kind) in (0..).zip(catalog().kinds()).filter(|(_, kind)| !kind.schema.as_struct().is_some_and(is_list_kind)) {
+        for (seed, kind) in (0..).zip(struct_catalog().kinds()).filter(|(_, kind)| !kind.schema.as_struct().is_some_and(is_list_kind)) {
             let sample = crate::sample::Sampler::new(seed).value(&kind.schema);
             assert_canonical(&normalised(kind.group, kind.version, kind.kind, sample), &kind.schema);
         }

@@ -139,17 +139,9 @@ enum Content {
 }
 
 impl Documents {
-    /// With the types of v1.36. `version` is the server's, `v1.36.2`; documents show its first two numbers.
-    pub fn new(version: &str, resources: Vec<Resource>) -> Documents {
-        Self::with_version(Minor::UNRECORDED, version, resources)
-    }
-
     /// With the types, descriptions and version of `minor`.
     pub fn of(minor: Minor, resources: Vec<Resource>) -> Documents {
-        Self::with_version(minor, minor.name(), resources)
-    }
-
-    fn with_version(minor: Minor, version: &str, resources: Vec<Resource>) -> Documents {
+        let version = minor.name();
         let mut contents = BTreeMap::new();
         contents.insert("api".to_owned(), Content::CoreVersions);
         contents.insert("apis".to_owned(), Content::Groups);

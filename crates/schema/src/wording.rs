@@ -123,10 +123,10 @@ pub fn embeds(schema: &Schema) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{catalog, protobuf};
+    use crate::{protobuf, struct_catalog};
 
     fn schema(group: &str, kind: &str) -> &'static Schema {
-        &catalog().kind(group, "v1", kind).unwrap().schema
+        &struct_catalog().kind(group, "v1", kind).unwrap().schema
     }
 
     #[test]

@@ -87,12 +87,12 @@ async fn main() -> anyhow::Result<()> {
     // The recordings come from a server whose first revisions are compacted.
     store.commit(Command::Compact { revision: store.snapshot().revision() - 1 }).await?;
 
-    let known = catalog::all_of(minor, &bundle.ca_certificate);
+    let known = catalog::all(minor, &bundle.ca_certificate);
     let names: Vec<&str> = known.iter().map(|reconciler| reconciler.name()).collect();
     let selection = Selection::parse(&flag("--controllers", CONTROLLERS), &names)?;
     let term = store.leadership().borrow().term;
     let client = Client::new(Arc::new(InProcess(server.clone()))).extension(Fence { term });
-    let scheduler = has("--scheduler").then(|| Scheduler::new(client.clone(), clock.clone(), SchedulerMetrics::new(server.metrics()), "local"));
+    let scheduler = has("--scheduler").then(|| Scheduler::new(client.clone(), clock.clone(), SchedulerMetrics::new(server.metrics()), "local", None));
     if let Some(scheduler) = scheduler.as_ref().filter(|_| flag("--scoring", "") == "MostAllocated") {
         scheduler.set_scoring(Scoring::MostAllocated);
     }
@@ -106,7 +106,7 @@ async fn main() -> anyhow::Result<()> {
         consumers: scheduler.iter().map(|scheduler| Arc::clone(scheduler) as Arc<dyn Consumer>).collect(),
     };
     let (views, running) = controllers.prepare();
-    let _scheduling = scheduler.map(|scheduler| tokio::spawn(scheduler.run(views.clone())));
+    let _scheduling = scheduler.map(|scheduler| tokio::spawn(scheduler.run(views.clone(), None)));
     let controllers = tokio::spawn(running);
     let leading = tokio::spawn(renew(Client::new(Arc::new(InProcess(server.clone()))).extension(Identity::loopback()), store.clone()));
 

@@ -41,7 +41,12 @@ async fn main() -> anyhow::Result<()> {
     let signing = SigningKey::from_pem(EcKey::generate()?.to_pem().as_bytes())?;
     let issuer = Issuer { url: url.clone(), audiences: vec![url], signing, retired: Vec::new() };
     let security = Security::new(store.clone(), Arc::new(SystemClock), Credentials::new(Vec::new(), issuer));
-    let server = ApiServer::new(Config::default(), store, Shared::new(Catalogue::new(Registry::new(Profile::Tenant))), security);
+    let server = ApiServer::new(
+        Config::default(),
+        store,
+        Shared::new(Catalogue::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED))),
+        security,
+    );
     bootstrap::run(&server).await?;
     // Whom RBAC has to find out about: bound to cluster-admin by a group.
     send(

@@ -19,7 +19,7 @@ use bytes::Bytes;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use serde_json::{Value, json};
-use wheelhouse_access::bootstrap::{Change, Operation, plan_in, policy_text};
+use wheelhouse_access::bootstrap::{Change, Operation, plan, policy_text};
 use wheelhouse_client::{Client, Identity};
 use wheelhouse_kinds::core::service::ranges::DEFAULT_RANGE;
 pub use wheelhouse_maintenance::version::BootstrapError;
@@ -171,7 +171,7 @@ impl<'a> Bootstrap<'a> {
         if noted.as_ref() == Some(&version) {
             return Ok(());
         }
-        let operations = plan_in(minor, &self.server.security.lookups(), nodes);
+        let operations = plan(minor, &self.server.security.lookups(), nodes);
         let changes: Vec<_> = operations.into_iter().map(|operation| self.change_policy(operation).boxed()).collect();
         let mut changes = futures::stream::iter(changes).buffer_unordered(POLICY_WRITES).boxed();
         while let Some(change) = changes.next().await {

@@ -17,7 +17,7 @@ use wheelhouse_meta::Status;
 use wheelhouse_objects::repair::Verified;
 use wheelhouse_objects::resource::Resource;
 use wheelhouse_objects::stored;
-use wheelhouse_schema::{catalog, protobuf};
+use wheelhouse_schema::{protobuf, struct_catalog};
 
 use self::verbatim::Verbatim;
 use crate::request::Answer;
@@ -239,7 +239,7 @@ impl Form {
         let encoded = match self.media.view {
             View::Partial { beta } | View::PartialList { beta } => {
                 let version = meta_version(beta).trim_start_matches("meta.k8s.io/");
-                let kind = catalog().kind("meta.k8s.io", version, "PartialObjectMetadata");
+                let kind = struct_catalog().kind("meta.k8s.io", version, "PartialObjectMetadata");
                 let kind = kind.ok_or_else(|| Status::internal_error("partial metadata has no schema"))?;
                 protobuf::encode(&self.partial_value(item, meta_version(beta))?, &kind.schema)
             }
@@ -344,7 +344,7 @@ pub fn encode_value(value: &Value, encoding: Encoding) -> Answer<Bytes> {
             // The core group's list of resources names no version.
             let api_version = Some(text("apiVersion")).filter(|version| !version.is_empty()).unwrap_or("v1");
             let (group, version) = api_version.split_once('/').unwrap_or(("", api_version));
-            let kind = catalog().kind(group, version, text("kind"));
+            let kind = struct_catalog().kind(group, version, text("kind"));
             let schema = kind.map(|kind| Cow::Borrowed(&kind.schema));
             let schema = schema.ok_or_else(|| Status::not_acceptable_because(format!("{} has no protobuf form", text("kind"))))?;
             Ok(protobuf::encode_object(value, &schema).map_err(Status::internal_error)?.into())

@@ -138,7 +138,7 @@ mod tests {
 
     #[test]
     fn only_large_bodies_and_requests_that_touch_definitions_are_heavy() {
-        let catalogue = Catalogue::new(Registry::new(Profile::Tenant));
+        let catalogue = Catalogue::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED));
         for (path, bytes, without_definitions, with_definitions) in [
             ("/api/v1/namespaces/a/configmaps/b", HEAVY_BYTES - 1, None, None),
             ("/api/v1/namespaces/a/configmaps/b", HEAVY_BYTES, Some("large_body"), Some("large_body")),

@@ -122,7 +122,7 @@ pub fn encode_status(status: &Status, encoding: Encoding) -> Bytes {
         Encoding::Yaml => yaml(&json),
         Encoding::Protobuf => {
             let value = serde_json::from_slice(&json).unwrap_or_default();
-            let schema = wheelhouse_schema::catalog().kind("", "v1", "Status").map(|kind| &kind.schema);
+            let schema = wheelhouse_schema::struct_catalog().kind("", "v1", "Status").map(|kind| &kind.schema);
             let encoded = schema.and_then(|schema| wheelhouse_schema::protobuf::encode_object(&value, schema).ok());
             encoded.unwrap_or(json).into()
         }

@@ -28,7 +28,12 @@ async fn lead(store: Arc<dyn Store>, dns: &str) -> Harness {
     let issuer = Issuer { url: "https://kubernetes.default.svc".into(), audiences: Vec::new(), signing, retired: Vec::new() };
     let security = Security::new(store.clone(), Arc::new(SystemClock), Credentials::new(Vec::new(), issuer));
     let config = Config { node_network: Some(NodeNetwork { pod_cidr: "10.32.0.0/16".into(), dns: dns.into() }), ..Config::default() };
-    let server = ApiServer::new(config, store.clone(), Shared::new(Catalogue::new(Registry::new(Profile::Tenant))), security);
+    let server = ApiServer::new(
+        config,
+        store.clone(),
+        Shared::new(Catalogue::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED))),
+        security,
+    );
     bootstrap::run(&server).await.unwrap();
     Harness { server, store }
 }

@@ -156,7 +156,7 @@ async fn a_client_resumes_at_any_revision_on_another_replica() {
     assert_eq!(live.nodes, expected);
 
     // The other replica starts its feed now, and extends it into the past in two long batches.
-    let other = Harness::over(Arc::clone(&h.store), Limits::default(), Registry::new(Profile::Tenant)).await;
+    let other = Harness::over(Arc::clone(&h.store), Limits::default(), Registry::of(Profile::Tenant, Minor::UNRECORDED)).await;
     let mut readers = Vec::new();
     for (revision, nodes) in [&states[30]].into_iter().chain(&states) {
         for replica in [&h, &other] {

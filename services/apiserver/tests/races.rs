@@ -59,7 +59,7 @@ async fn an_update_with_a_stale_resource_version_conflicts_and_changes_nothing()
 #[tokio::test]
 async fn a_controller_of_a_deposed_leader_cannot_write() {
     let store = Arc::new(MemoryStore::default());
-    let h = Harness::over(store.clone(), Limits::default(), Registry::new(Profile::Tenant)).await;
+    let h = Harness::over(store.clone(), Limits::default(), Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED)).await;
     let fence = Fence { term: store.leadership().borrow().term };
     let create = async |name: &str| {
         let request = http::Request::post(format!("{NAMESPACE}/configmaps")).header("content-type", "application/json");
@@ -197,7 +197,8 @@ async fn one_of_many_bindings_wins_and_changes_only_its_fields() {
     let pod = json!({"metadata": {"name": "p", "labels": {"app": "a"}}, "spec": {"serviceAccountName": "runner", "containers": [{"name": "c", "image": "i"}]}});
     let mut expected = h.post(&format!("{NAMESPACE}/pods"), &pod).await.body;
     let path = format!("{NAMESPACE}/pods/p/binding");
-    let binding = |metadata: Value, node: usize| json!({"apiVersion": "v1", "kind": "Binding", "metadata": metadata, "target": {"name": format!("n{node}")}});
+    let binding =
+        |metadata: Value, node: usize| json!({"apiVersion": "v1", "kind": "Binding", "metadata": metadata, "target": {"name": format!("n{node}")}});
     for stale in [json!({"name": "p", "uid": "other"}), json!({"name": "p", "resourceVersion": "1"})] {
         assert_eq!(h.post(&path, &binding(stale, 0)).await.code, 409);
     }

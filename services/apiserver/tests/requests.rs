@@ -219,7 +219,7 @@ async fn documents_are_served_to_clients_that_do_not_have_them() {
 #[tokio::test]
 async fn aggregated_discovery_is_the_same_in_protobuf() {
     let h = Harness::start().await;
-    let schema = &wheelhouse_schema::catalog().kind("apidiscovery.k8s.io", "v2", "APIGroupDiscoveryList").unwrap().schema;
+    let schema = &wheelhouse_schema::struct_catalog().kind("apidiscovery.k8s.io", "v2", "APIGroupDiscoveryList").unwrap().schema;
     let [json, protobuf] =
         ["json", "vnd.kubernetes.protobuf"].map(|to| format!("application/{to};g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"));
     for path in ["/api", "/apis"] {

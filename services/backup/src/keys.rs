@@ -30,7 +30,6 @@ pub(crate) enum Marker {
 
 /// The value of [`FOUNDED`]: this group has its first state.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Founded {
     pub from: Point,
     /// The revision that the store was raised to, or 0 for a clone.

@@ -207,7 +207,6 @@ pub struct ReplicaBackup {
 
 /// What a replica tells the fleet.
 #[derive(Clone, Debug, Default, PartialEq)]
-#[non_exhaustive]
 pub struct BackupReport {
     pub restore: Option<RestoreStatus>,
     pub archive_problem: String,

@@ -21,7 +21,6 @@ use crate::Backups;
 use crate::flags::Timers;
 
 /// What all replicas of a host share.
-#[non_exhaustive]
 pub struct Service {
     /// `None` without an archive.
     pub backups: Option<Backups>,
@@ -35,7 +34,6 @@ pub struct Service {
 }
 
 /// One running replica of a cluster.
-#[non_exhaustive]
 pub struct Replica {
     pub id: Id,
     pub store: Arc<dyn Store>,
@@ -52,7 +50,6 @@ pub struct Replica {
 
 /// Names a replica.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Id {
     pub cluster: ClusterId,
     pub replica: ReplicaId,

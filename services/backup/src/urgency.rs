@@ -1,7 +1,7 @@
 //! Tells heartbeats from changes that a backup must not wait with.
 
 use wheelhouse_archive::Urgency;
-use wheelhouse_fleet::capacity::MACHINE_ANNOTATION;
+use wheelhouse_fleet::capacity::MACHINE;
 use wheelhouse_mvcc::{Event, EventKind};
 use wheelhouse_schema::scan::{Scanner, Token};
 
@@ -22,7 +22,7 @@ const TIMES: [&[&[u8]]; 4] = [
     &[b"metadata", b"managedFields", b"time"],
     &[b"status", b"conditions", b"lastHeartbeatTime"],
     &[b"status", b"lastHeartbeat"],
-    &[b"metadata", b"annotations", MACHINE_ANNOTATION.as_bytes()],
+    &[b"metadata", b"annotations", MACHINE.key.as_bytes()],
 ];
 
 pub fn of(event: &Event) -> Urgency {
@@ -107,7 +107,7 @@ mod tests {
     #[test]
     fn new_measurements_of_a_host_are_a_heartbeat() {
         let host = |memory: u64, is_cordoned: bool| {
-            let metadata = json!({"annotations": {MACHINE_ANNOTATION: json!({"memoryBytes": memory}).to_string()}});
+            let metadata = json!({"annotations": {MACHINE.key: json!({"memoryBytes": memory}).to_string()}});
             String::from_utf8(stored::encode(&json!({"metadata": metadata, "spec": {"unschedulable": is_cordoned}})).to_vec()).unwrap()
         };
         let after = |is_cordoned| urgency("/registry/fleet.wheelhouse.dev/hosts/a", Some(&host(9, false)), &host(10, is_cordoned));

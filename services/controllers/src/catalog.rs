@@ -9,26 +9,15 @@ use wheelhouse_kinds::reconciler::AnyReconciler;
 use wheelhouse_pki::AltName;
 use wheelhouse_schema::{Gate, Minor};
 
-/// [`of`] for a cluster of 1.36 with the default pod range, whose nodes may be silent for the default time.
-pub fn all(ca: &str) -> Vec<Arc<dyn AnyReconciler>> {
-    all_of(Minor::UNRECORDED, ca)
-}
-
-/// [`of`] for 1.36.
-#[deprecated(note = "use `of`, which takes the minor")]
-pub fn with_nodes(ca: &str, pods: NodeIpamController, grace: Duration, server_names: Vec<AltName>) -> Vec<Arc<dyn AnyReconciler>> {
-    of(Minor::UNRECORDED, ca, pods, grace, server_names)
-}
-
-/// [`all`] for a cluster of `minor`.
-pub fn all_of(minor: Minor, ca: &str) -> Vec<Arc<dyn AnyReconciler>> {
+/// [`of`] for a cluster with the default pod range, whose nodes may be silent for the default time.
+pub fn all(minor: Minor, ca: &str) -> Vec<Arc<dyn AnyReconciler>> {
     of(minor, ca, NodeIpamController::default(), NodeLifecycleController::default().grace, Vec::new())
 }
 
 /// The names of the controllers of every minor, each once.
 pub fn names() -> Vec<&'static str> {
     let mut seen = HashSet::new();
-    Minor::all().flat_map(|minor| all_of(minor, "")).map(|controller| controller.name()).filter(|name| seen.insert(*name)).collect()
+    Minor::all(Minor::UNRECORDED).flat_map(|minor| all(minor, "")).map(|controller| controller.name()).filter(|name| seen.insert(*name)).collect()
 }
 
 /// The controllers of a cluster of `minor`, in no particular order. `ca` is the PEM of the cluster's CA, `pods` allocates from its pod range, and a node that is
@@ -166,7 +155,7 @@ mod tests {
 
         let deletions = |world: &World| {
             let mut operations = Vec::new();
-            for controller in all("") {
+            for controller in all(Minor::UNRECORDED, "") {
                 for key in [Key::new("n", "s"), Key::cluster("10.96.0.5")] {
                     operations.extend(controller.reconcile(&key, world.view(), &context(), controller.new_memory().as_mut()).operations);
                 }

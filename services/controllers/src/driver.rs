@@ -182,12 +182,9 @@ impl Driver {
 
     /// Runs until it is dropped, and sleeps through every change that is none of its own: most are, to most controllers. Plans under way when it is
     /// dropped stay fenced to the leadership they were made under.
-    pub async fn run(self: Arc<Self>, hands: Arc<Hands>, views: watch::Receiver<Arc<View>>) {
-        self.run_with(hands, views, None).await;
-    }
-
-    /// As [`run`](Self::run), but reconciles CustomResourceDefinitions in CPU slots: they are far larger than other objects.
-    pub(crate) async fn run_with(self: Arc<Self>, hands: Arc<Hands>, mut views: watch::Receiver<Arc<View>>, cpu: Option<CpuShare>) {
+    ///
+    /// It reconciles CustomResourceDefinitions in the slots of `cpu`: they are far larger than other objects.
+    pub(crate) async fn run(self: Arc<Self>, hands: Arc<Hands>, mut views: watch::Receiver<Arc<View>>, cpu: Option<CpuShare>) {
         if views.wait_for(|view| view.revision() > 0).await.is_err() {
             return;
         }

@@ -409,7 +409,7 @@ mod tests {
 
     #[test]
     fn keys_parse_back() {
-        let registry = Resources::new(Arc::new(Registry::new(Profile::Tenant)));
+        let registry = Resources::new(Arc::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED)));
         for key in ["/registry/core/configmaps/a/b", "/registry/core/namespaces/kube-system"] {
             let (resource, object) = parse_key(&registry, key.as_bytes()).unwrap();
             assert_eq!(store_key(&ObjectRef { resource, key: object }), key);
@@ -435,7 +435,7 @@ mod tests {
         commit(wheelhouse_mvcc::Txn::default().delete(key)).await.unwrap();
 
         let (deleted, mut deletions) = tokio::sync::mpsc::channel(1);
-        let resources = Resources::new(Arc::new(Registry::new(Profile::Tenant)));
+        let resources = Resources::new(Arc::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED)));
         let feed = Feed::new(store.clone(), resources, vec![Arc::new(Deletions(deleted))]).starting_at(Some(before));
         tokio::spawn(feed.run());
         assert_eq!(deletions.recv().await, Some(Key::new("a", "b")));
@@ -464,7 +464,7 @@ mod tests {
         let ((to_prompt, mut prompt), (to_lagging, mut lagging)) = (tokio::sync::mpsc::channel(8), tokio::sync::mpsc::channel(8));
         let consumers: Vec<Arc<dyn Consumer>> = vec![Arc::new(Batches(false, to_prompt)), Arc::new(Batches(true, to_lagging))];
         let is_lagging = Arc::new(AtomicBool::default());
-        let resources = Resources::new(Arc::new(Registry::new(Profile::Tenant)));
+        let resources = Resources::new(Arc::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED)));
         let (mut feed, listed) = (Feed::new(store.clone(), resources, consumers).with_lag(Some(is_lagging.clone())), store.snapshot());
         feed.load(&listed);
         assert_eq!((prompt.try_recv(), lagging.is_empty(), is_lagging.load(Ordering::Acquire)), (Ok(PART + 2), true, true));
@@ -482,7 +482,8 @@ mod tests {
         let store = Arc::new(wheelhouse_store::MemoryStore::default());
         let txn = wheelhouse_mvcc::Txn::default().put("/registry/core/pods/a/b", r#""name":"b"}}"#);
         store.commit(wheelhouse_mvcc::Command::Txn { txn, fence: None }).await.unwrap();
-        let mut feed = Feed::new(store.clone(), Resources::new(Arc::new(Registry::new(Profile::Tenant))), Vec::new());
+        let mut feed =
+            Feed::new(store.clone(), Resources::new(Arc::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED))), Vec::new());
         feed.load(&store.snapshot());
         let pod = feed.view.get::<k8s_openapi::api::core::v1::Pod>("a", "b").unwrap();
         for (pause, holders) in [(QUIET_PAUSE / 2, 2), (QUIET_PAUSE, 1)] {
@@ -498,7 +499,8 @@ mod tests {
     #[tokio::test]
     async fn events_are_kept_only_for_a_quota_or_a_deletion() {
         let store = Arc::new(wheelhouse_store::MemoryStore::default());
-        let new_feed = || Feed::new(store.clone(), Resources::new(Arc::new(Registry::new(Profile::Tenant))), Vec::new());
+        let new_feed =
+            || Feed::new(store.clone(), Resources::new(Arc::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED))), Vec::new());
         let mut following = new_feed();
         let mut relisting = new_feed();
         let plain = r#""name":"x"}}"#;

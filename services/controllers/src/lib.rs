@@ -68,16 +68,11 @@ pub struct Controllers {
 impl Controllers {
     /// The feed, and a future that runs it and every controller until the store stops. Subscribe to the feed's view before awaiting.
     pub fn prepare(self) -> (tokio::sync::watch::Receiver<Arc<wheelhouse_kinds::view::View>>, impl Future<Output = ()> + Send) {
-        self.prepare_with(None)
-    }
-
-    /// As [`prepare`](Self::prepare), with the CPU slots for decoding and reconciling large objects.
-    pub fn prepare_with(self, cpu: Option<CpuShare>) -> (tokio::sync::watch::Receiver<Arc<View>>, impl Future<Output = ()> + Send) {
-        let (views, _, running) = self.prepare_with_backlog(cpu, None, Standby::default());
+        let (views, _, running) = self.prepare_with_backlog(None, None, Standby::default());
         (views, running)
     }
 
-    /// As [`prepare_with`](Self::prepare_with), for a caller that stops the controllers when they have no work.
+    /// As [`prepare`](Self::prepare), with the CPU slots for large objects, and for a caller that stops the controllers when they have no work.
     /// `stopped_at` is the revision at which it did so last: these controllers continue from there.
     pub fn prepare_with_backlog(
         self,
@@ -120,7 +115,7 @@ impl Controllers {
             // Dropping the sets aborts the tasks: a lost leadership ends them all at once, and so does the end of the feed.
             let (mut controllers, mut feeding) = (JoinSet::new(), JoinSet::new());
             for (driver, hands) in drivers {
-                controllers.spawn(inherit(driver.run_with(hands, subscription.clone(), cpu.clone())));
+                controllers.spawn(inherit(driver.run(hands, subscription.clone(), cpu.clone())));
             }
             feeding.spawn(inherit(feed.run()));
             feeding.join_next().await;

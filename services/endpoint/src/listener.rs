@@ -73,12 +73,8 @@ struct Counts {
 }
 
 impl Endpoint {
-    pub fn new(base_domain: String, table: Table, limits: Limits, metrics: EndpointMetrics) -> Arc<Self> {
-        Self::behind(Vec::new(), base_domain, table, limits, metrics)
-    }
-
-    /// An endpoint that expects the PROXY protocol from `proxies`.
-    pub fn behind(proxies: Vec<ProxyNetwork>, base_domain: String, table: Table, limits: Limits, metrics: EndpointMetrics) -> Arc<Self> {
+    /// `proxies` are the load balancers whose PROXY headers are trusted.
+    pub fn new(proxies: Vec<ProxyNetwork>, base_domain: String, table: Table, limits: Limits, metrics: EndpointMetrics) -> Arc<Self> {
         let silent = SilentHosts::default();
         let table_changed = tokio::sync::Notify::new();
         Arc::new(Self {

@@ -53,7 +53,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let limits = Limits { per_cluster: config.cluster_connections, total: config.connections, new_per_second: config.cluster_connection_rate };
     let all_metrics = Metrics::default();
     let metrics = EndpointMetrics::new(all_metrics.clone());
-    let endpoint = Endpoint::behind(config.proxy_protocol_from.clone(), config.base_domain.clone(), table, limits, metrics);
+    let endpoint = Endpoint::new(config.proxy_protocol_from.clone(), config.base_domain.clone(), table, limits, metrics);
     endpoint.forward(&config.forward);
     let (accepting, connections, background) = (Tasks::new("accept"), Tasks::new("connections"), Tasks::new("endpoint"));
 

@@ -106,7 +106,7 @@ impl World {
     }
 
     async fn endpoint_with(&self, seed: &Host, data: &std::path::Path, limits: Limits) -> (Arc<Endpoint>, SocketAddr) {
-        let endpoint = Endpoint::new(BASE.to_owned(), streams::load(data).unwrap(), limits, EndpointMetrics::new(Metrics::default()));
+        let endpoint = Endpoint::new(Vec::new(), BASE.to_owned(), streams::load(data).unwrap(), limits, EndpointMetrics::new(Metrics::default()));
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let tls = tls::client_config(&self.authority.certificate_pem(), Some(self.identity("endpoint")), &[ALPN]).unwrap();

@@ -7,7 +7,6 @@ use wheelhouse_tenant_types::AgentBuild;
 use crate::facts::{facts, replica_capacity};
 
 pub const MACHINE: Annotation<Machine> = annotations::MACHINE.of();
-pub const MACHINE_ANNOTATION: &str = MACHINE.key;
 
 /// From this share of its memory on, a host takes no new replicas.
 pub const MEMORY_PRESSURE_PERCENT: u64 = 70;
@@ -87,8 +86,7 @@ mod tests {
         machine["memoryExpectedBytes"] = json!(120u64 << 20);
         let condition = json!({"type": "Ready", "status": ready, "reason": "", "message": "", "lastTransitionTime": "1970-01-01T00:00:00Z"});
         let status = json!({"incarnation": "now", "replicas": replicas, "conditions": [condition]});
-        serde_json::from_value(json!({"metadata": {"name": "a", "annotations": {MACHINE_ANNOTATION: machine.to_string()}}, "status": status}))
-            .unwrap()
+        serde_json::from_value(json!({"metadata": {"name": "a", "annotations": {MACHINE.key: machine.to_string()}}, "status": status})).unwrap()
     }
 
     #[test]

@@ -9,8 +9,6 @@ use wheelhouse_kinds::fleet::annotations::TRANSFER_LEADERSHIP;
 
 use crate::placement::HostFacts;
 
-pub const TRANSFER_ANNOTATION: &str = TRANSFER_LEADERSHIP.key;
-
 /// One running cluster.
 #[derive(Clone, Debug)]
 pub struct Group {

@@ -208,12 +208,8 @@ pub(crate) enum ActionError {
 }
 
 impl Host {
-    pub fn new(parts: HostParts) -> Arc<Self> {
-        Self::with_egress(parts, Egress::default())
-    }
-
-    /// Like [`Host::new`], with the operator's rules for tenants' URLs.
-    pub fn with_egress(parts: HostParts, egress: Egress) -> Arc<Self> {
+    /// `egress` has the operator's rules for tenants' URLs.
+    pub fn new(parts: HostParts, egress: Egress) -> Arc<Self> {
         let HostParts {
             directory,
             file,
@@ -272,7 +268,7 @@ impl Host {
             memory,
             backups,
             lanes: Arc::new(Lanes::beside_current_runtime()),
-            tenant: Profiled::new(Registry::new(Profile::Tenant), &egress),
+            tenant: Profiled::new(Registry::of(Profile::Tenant, Minor::UNRECORDED), &egress),
             own: Profiled::new(system_registry(), &egress),
             egress,
             census: Mutex::default(),
@@ -296,10 +292,6 @@ impl Host {
 
     pub fn shared(&self, cluster: &ClusterId) -> Arc<Shared> {
         Arc::clone(&self.profiled(cluster).shared)
-    }
-
-    pub fn registry(&self, cluster: &ClusterId) -> Arc<Registry> {
-        self.registry_of(cluster, Minor::UNRECORDED)
     }
 
     pub fn registry_of(&self, cluster: &ClusterId, minor: Minor) -> Arc<Registry> {

@@ -192,7 +192,7 @@ impl LeaderContext {
         let (standby, engine) = prepared.map(|prepared| (prepared.view, prepared.engine)).unwrap_or_default();
         let scheduler = (self.host.scheduler && !held).then(|| {
             let metrics = SchedulerMetrics::new(self.replica.server.metrics()).with_tenant_only(measured.scheduler.clone());
-            let scheduler = Scheduler::with_standby(self.metered_client(&measured.scheduler), Arc::new(SystemClock), metrics, host, engine);
+            let scheduler = Scheduler::new(self.metered_client(&measured.scheduler), Arc::new(SystemClock), metrics, host, engine);
             scheduler.set_scoring(self.replica.settings.borrow().read(&SCHEDULER_SCORING));
             scheduler
         });
@@ -212,7 +212,7 @@ impl LeaderContext {
         let acting = unattended.as_ref().map(|driver| driver.run(&*self.host, views.clone()));
         let scheduling = async {
             match scheduler {
-                Some(scheduler) => scheduler.run_with(views, Some(self.replica.server.cpu().clone())).await,
+                Some(scheduler) => scheduler.run(views, Some(self.replica.server.cpu().clone())).await,
                 None => std::future::pending().await,
             }
         };

@@ -137,7 +137,7 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
         memory: Memory::new(flags.memory_limit_mib.map_or_else(memory::measure::limit, |mib| mib << 20), directory.clone()),
         backups,
     };
-    let host = Host::with_egress(parts, egress);
+    let host = Host::new(parts, egress);
     // However this function returns, the lanes close before the consensus runtime and the caller's runtime end.
     let _open_lanes = host.lanes.close_on_drop();
     crate::replica::metrics::serve(&host);

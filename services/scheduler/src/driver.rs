@@ -177,12 +177,8 @@ struct Running {
 
 impl Scheduler {
     /// `client` is fenced to the leadership; the scheduler acts as `system:kube-scheduler`.
-    pub fn new(client: Client, clock: Arc<dyn Clock>, metrics: SchedulerMetrics, host: &str) -> Arc<Self> {
-        Self::with_standby(client, clock, metrics, host, None)
-    }
-
-    /// As [`new`](Self::new), starting from an engine that has applied every change of the feed's standby and has decided nothing.
-    pub fn with_standby(client: Client, clock: Arc<dyn Clock>, metrics: SchedulerMetrics, host: &str, engine: Option<Engine>) -> Arc<Self> {
+    /// `engine` must have applied every change of the feed's standby, and have decided nothing.
+    pub fn new(client: Client, clock: Arc<dyn Clock>, metrics: SchedulerMetrics, host: &str, engine: Option<Engine>) -> Arc<Self> {
         let client = client.identity(Identity::component("system:kube-scheduler")).user_agent("kube-scheduler");
         let instance = format!("{DEFAULT_SCHEDULER}-{host}");
         let (inbox, unapplied, has_listed, scoring, wake) = Default::default();
@@ -197,12 +193,8 @@ impl Scheduler {
     }
 
     /// Runs until it is dropped. Register the scheduler as a consumer of the view's feed before that starts.
-    pub async fn run(self: Arc<Self>, views: watch::Receiver<Arc<View>>) {
-        self.run_with(views, None).await;
-    }
-
-    /// As [`run`](Self::run), but searches for devices in the cluster's CPU slots.
-    pub fn run_with(self: Arc<Self>, mut views: watch::Receiver<Arc<View>>, cpu: Option<CpuShare>) -> BoxFuture<'static, ()> {
+    /// It searches for devices in the slots of `cpu`.
+    pub fn run(self: Arc<Self>, mut views: watch::Receiver<Arc<View>>, cpu: Option<CpuShare>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             if views.wait_for(|view| view.revision() > 0).await.is_err() {
                 return;
@@ -220,7 +212,8 @@ impl Scheduler {
             recorders.spawn(inherit(record_events(recorder, waiting)));
             let seed = u64::try_from(self.clock.now().as_micros()).unwrap_or(1);
             let (bindings, claiming, storing, reports) = (JoinSet::new(), JoinSet::new(), JoinSet::new(), JoinSet::new());
-            let engine = self.standby.lock().take().map_or_else(|| Engine::new(seed), |engine| *engine).in_minor(minor).with_scoring(*self.scoring.lock());
+            let engine =
+                self.standby.lock().take().map_or_else(|| Engine::new(seed), |engine| *engine).in_minor(minor).with_scoring(*self.scoring.lock());
             let (bound, awaited_nodes, reporting) = Default::default();
             let mut running = Running { engine, bindings, bound, claiming, storing, awaited_nodes, reports, reporting, events };
             let mut reported_queues = None;

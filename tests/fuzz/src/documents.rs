@@ -5,8 +5,8 @@ use proptest::sample::select;
 use serde_json::{Value, json};
 use wheelhouse_apiserver::parsers::{parse_yaml, to_yaml};
 use wheelhouse_meta::patch::{PatchError, check_convertible, json_patch, merge_patch, strategic_merge_patch};
-use wheelhouse_schema::catalog;
 use wheelhouse_schema::protobuf::{encode, open, seal};
+use wheelhouse_schema::struct_catalog;
 use wheelhouse_terraform::protocol::dynamic;
 use wheelhouse_terraform::protocol::generated::tfplugin6::DynamicValue;
 
@@ -80,7 +80,7 @@ fn check_yaml(bytes: &[u8]) -> Result<(), TestCaseError> {
 fn check_protobuf(bytes: &[u8]) -> Result<(), TestCaseError> {
     let Ok(envelope) = open(bytes) else { return Ok(()) };
     let (group, version) = envelope.api_version.split_once('/').unwrap_or(("", &envelope.api_version));
-    catalog().kind(group, version, &envelope.kind).map_or(Ok(()), |kind| protobuf::check(envelope.raw, kind))
+    struct_catalog().kind(group, version, &envelope.kind).map_or(Ok(()), |kind| protobuf::check(envelope.raw, kind))
 }
 
 /// The API server decodes the result of a patch like any other body.

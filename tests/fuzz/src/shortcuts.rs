@@ -68,11 +68,11 @@ static CUSTOM: LazyLock<Resource> = LazyLock::new(|| {
         "spec": {"group": "example.com", "scope": "Cluster", "versions": [version]},
         "status": {"acceptedNames": {"plural": "things", "singular": "thing", "kind": "Thing"}},
     });
-    Resource::custom(Minor::UNRECORDED, 0, 0, &customresource::entries(&definition)[0])
+    Resource::custom(Minor::UNRECORDED, 0, 0, &customresource::entries(Minor::UNRECORDED, &definition)[0])
 });
 
 fn resources() -> impl Iterator<Item = &'static Resource> {
-    static CATALOGUE: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::new(Registry::new(Profile::Tenant)));
+    static CATALOGUE: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::new(Registry::of(Profile::Tenant, Minor::UNRECORDED)));
     CATALOGUE.resources().iter().map(|resource| &**resource).filter(|resource| resource.is_stored() && resource.protobuf)
 }
 

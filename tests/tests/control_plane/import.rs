@@ -11,7 +11,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 use wheelhouse_access::token::{Issuer, SigningKey};
-use wheelhouse_schema::{catalog, protobuf};
+use wheelhouse_schema::{protobuf, struct_catalog};
 use wheelhouse_tests::{Https, Ran, Request, Service, Tenant, binary, until};
 
 const SOON: Duration = Duration::from_secs(90);
@@ -239,7 +239,7 @@ fn record(path: &str, api_version: &str, kind: &str, mut object: Value) -> (Stri
     object["apiVersion"] = api_version.into();
     object["kind"] = kind.into();
     let (group, version) = api_version.split_once('/').unwrap_or(("", api_version));
-    let value = match catalog().kind(group, version, kind) {
+    let value = match struct_catalog().kind(group, version, kind) {
         Some(kind) => protobuf::encode_object(&object, &kind.schema).expect("protobuf"),
         None => object.to_string().into_bytes(),
     };

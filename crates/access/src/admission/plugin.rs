@@ -4,7 +4,6 @@ macro_rules! plugins {
     ($($name:ident),* $(,)?) => {
         /// A plugin, under its name in kube-apiserver. A hosted cluster runs all of them.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-        #[non_exhaustive]
         pub enum Plugin {
             $($name),*
         }

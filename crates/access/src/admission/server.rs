@@ -26,9 +26,7 @@ pub enum Matched {
 
 pub trait Server: Sync {
     /// The cluster's minor when the request began.
-    fn minor(&self) -> Minor {
-        Minor::UNRECORDED
-    }
+    fn minor(&self) -> Minor;
 
     /// False only on a test server that has turned the plugin off.
     fn runs(&self, _plugin: Plugin) -> bool {
@@ -103,6 +101,10 @@ impl fmt::Debug for dyn Server + '_ {
 pub struct Alone;
 
 impl Server for Alone {
+    fn minor(&self) -> Minor {
+        Minor::UNRECORDED
+    }
+
     fn authorize(&self, _: &Attributes<'_>) -> Decision {
         Decision::NoOpinion { reason: String::new() }
     }

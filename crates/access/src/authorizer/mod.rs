@@ -14,16 +14,11 @@ use node::Nodes;
 /// Whether the request may go on. Members of `system:masters` may do everything, whatever the policy holds.
 ///
 /// `nodes` is asked for only when the user is a node, so that a cluster without nodes never builds the graph.
-pub fn authorize(policy: &Policy, nodes: Option<Nodes<'_>>, attributes: &Attributes<'_>) -> Decision {
-    authorize_in(Minor::UNRECORDED, policy, nodes, attributes)
-}
-
-/// [`authorize`] in a cluster of any minor. Only the Node authorizer differs between minors.
-pub fn authorize_in(minor: Minor, policy: &Policy, nodes: Option<Nodes<'_>>, attributes: &Attributes<'_>) -> Decision {
+pub fn authorize(minor: Minor, policy: &Policy, nodes: Option<Nodes<'_>>, attributes: &Attributes<'_>) -> Decision {
     if attributes.user.in_group(User::MASTERS) {
         return Decision::Allow { reason: String::new() };
     }
-    let as_node = nodes.map(|nodes| node::authorize_in(minor, nodes, attributes)).filter(|_| node::is_node(attributes.user));
+    let as_node = nodes.map(|nodes| node::authorize(minor, nodes, attributes)).filter(|_| node::is_node(attributes.user));
     let first = match as_node {
         Some(Decision::NoOpinion { reason }) => reason,
         Some(allowed) => return allowed,

@@ -174,12 +174,7 @@ fn each(list: &Value, mut call: impl FnMut(&Value)) {
 }
 
 /// The Node authorizer's word on a node's request.
-pub fn authorize(nodes: Nodes<'_>, attributes: &Attributes<'_>) -> Decision {
-    authorize_in(Minor::UNRECORDED, nodes, attributes)
-}
-
-/// [`authorize`] in a cluster of any minor.
-pub fn authorize_in(minor: Minor, nodes: Nodes<'_>, attributes: &Attributes<'_>) -> Decision {
+pub fn authorize(minor: Minor, nodes: Nodes<'_>, attributes: &Attributes<'_>) -> Decision {
     let node = attributes.user.name.strip_prefix(USER_PREFIX).unwrap_or_default();
     if node.is_empty() {
         return no_opinion(format!("unknown node for user {}", wheelhouse_meta::gotext::quote(&attributes.user.name)));
@@ -474,7 +469,7 @@ mod tests {
     fn decide(graph: &NodeGraph, user: &User, verb: &str, target: Target<'_>, selector: &[FieldRequirement]) -> Decision {
         let world = world();
         let attributes = Attributes { field_selector: selector, ..Attributes::new(user, verb, target) };
-        authorizer::authorize(&Policy::default(), Some(Nodes { graph, lookups: &world }), &attributes)
+        authorizer::authorize(Minor::UNRECORDED, &Policy::default(), Some(Nodes { graph, lookups: &world }), &attributes)
     }
 
     #[test]
@@ -490,7 +485,10 @@ mod tests {
             );
             let user = node("n1");
             let attributes = Attributes::new(&user, "get", target("", "secrets", "", "ns", "s"));
-            assert_eq!(authorizer::authorize(&Policy::default(), Some(Nodes { graph: &graph, lookups: &world }), &attributes).allowed(), allowed);
+            assert_eq!(
+                authorizer::authorize(Minor::UNRECORDED, &Policy::default(), Some(Nodes { graph: &graph, lookups: &world }), &attributes).allowed(),
+                allowed
+            );
         }
     }
 

@@ -106,12 +106,7 @@ fn read(mut entry: Map<String, Value>, is_upstreams: bool) -> PolicyObject {
 }
 
 /// What a start has to do, given what is stored. `nodes`: whether nodes join the cluster.
-pub fn plan(stored: &dyn Lookups, nodes: bool) -> Vec<Operation> {
-    plan_in(Minor::UNRECORDED, stored, nodes)
-}
-
-/// [`plan`] for a cluster that has `minor`, or is about to be upgraded to it.
-pub fn plan_in(minor: Minor, stored: &dyn Lookups, nodes: bool) -> Vec<Operation> {
+pub fn plan(minor: Minor, stored: &dyn Lookups, nodes: bool) -> Vec<Operation> {
     let wanted = objects_of(minor).filter(|object| object.is_upstreams || nodes);
     wanted.filter_map(|wanted| plan_one(wanted, stored.get(GROUP, wanted.kind.resource(), &wanted.namespace, &wanted.name))).collect()
 }

@@ -34,11 +34,11 @@ fn the_policy_is_whole() {
 
 #[test]
 fn an_empty_cluster_gets_everything_and_a_full_one_nothing() {
-    let first = plan(&MemoryLookups::default(), true);
+    let first = plan(wheelhouse_schema::Minor::UNRECORDED, &MemoryLookups::default(), true);
     assert_eq!(first.len(), objects().len());
     assert!(first.iter().all(|o| o.change == Change::Create));
-    assert!(plan(&stored(all()), true).is_empty());
-    let without_nodes = plan(&MemoryLookups::default(), false);
+    assert!(plan(wheelhouse_schema::Minor::UNRECORDED, &stored(all()), true).is_empty());
+    let without_nodes = plan(wheelhouse_schema::Minor::UNRECORDED, &MemoryLookups::default(), false);
     assert!(
         without_nodes.len() < first.len()
             && without_nodes.iter().all(|o| o.object.body["metadata"]["labels"]["kubernetes.io/bootstrapping"] == "rbac-defaults")
@@ -63,11 +63,11 @@ fn each_minor_has_its_own_policy_and_every_binding_finds_its_role() {
 fn an_upgrade_adds_to_the_policy_and_a_rollback_changes_nothing() {
     for (from, to) in Minor::all().zip(Minor::all().skip(1)) {
         let before = stored(objects_of(from).map(|object| object.body.clone()));
-        let upgrade = plan_in(to, &before, true);
+        let upgrade = plan(to, &before, true);
         assert!(!upgrade.is_empty() && upgrade.iter().all(|operation| operation.change != Change::Replace), "{to}");
         let after = upgrade.into_iter().fold(before, |world, step| world.with(GROUP, step.object.kind.resource(), step.object.body));
-        assert_eq!(plan_in(to, &after, true), []);
-        assert_eq!(plan_in(from, &after, true), []);
+        assert_eq!(plan(to, &after, true), []);
+        assert_eq!(plan(from, &after, true), []);
     }
 }
 
@@ -75,7 +75,7 @@ fn an_upgrade_adds_to_the_policy_and_a_rollback_changes_nothing() {
 fn after(name: &str, kind: &str, edit: impl Fn(&mut Value)) -> Vec<Operation> {
     let mut objects = all();
     edit(objects.iter_mut().find(|o| o["metadata"]["name"] == name && o["kind"] == kind).unwrap());
-    plan(&stored(objects), true)
+    plan(wheelhouse_schema::Minor::UNRECORDED, &stored(objects), true)
 }
 
 #[test]
@@ -116,7 +116,7 @@ fn objects_that_opted_out_are_left_alone() {
 
 /// The ClusterRoles of a new cluster, once the aggregation changes nothing more.
 fn aggregated(nodes: bool) -> Vec<Value> {
-    let created = plan(&MemoryLookups::default(), nodes).into_iter().map(|operation| operation.object.body);
+    let created = plan(wheelhouse_schema::Minor::UNRECORDED, &MemoryLookups::default(), nodes).into_iter().map(|operation| operation.object.body);
     let mut roles: Vec<Value> = created.filter(|o| o["kind"] == "ClusterRole").collect();
     for _ in 0..4 {
         for i in 0..roles.len() {

@@ -101,7 +101,7 @@ mod tests {
         for first in Minor::all() {
             let mut stored = crate::MemoryLookups::default();
             for minor in Minor::all().filter(|minor| *minor >= first) {
-                for crate::bootstrap::Operation { object, .. } in crate::bootstrap::plan_in(minor, &stored, true) {
+                for crate::bootstrap::Operation { object, .. } in crate::bootstrap::plan(minor, &stored, true) {
                     let take = || rules(object.kind, &object.namespace, &object.name, rules_of(&object.body));
                     let has_rules = object.body["rules"].is_array();
                     assert!(!has_rules || Arc::ptr_eq(&take(), &take()), "{} from {first} to {minor}", object.name);

@@ -55,7 +55,7 @@ fn recorded_reviews_are_answered_alike() {
             name => User { name: name.into(), groups: vec!["system:authenticated".into()], ..User::default() },
         };
         let body = case["body"].clone();
-        let decide = |attributes: &Attributes<'_>| authorize(&policy, Some(nodes), attributes);
+        let decide = |attributes: &Attributes<'_>| authorize(wheelhouse_schema::Minor::UNRECORDED, &policy, Some(nodes), attributes);
         let answer = match case["path"].as_str().unwrap() {
             "subjectaccessreviews" => access(AccessReview::Subject, body, &decide),
             "localsubjectaccessreviews" => access(AccessReview::Local { namespace: "ns" }, body, &decide),

@@ -6,22 +6,12 @@ use wheelhouse_schema::Minor;
 
 use crate::registry::Registry;
 
-/// [`owns_storage_in`] for 1.36.
-pub fn owns_storage(group: &str, plural: &str) -> bool {
-    owns_storage_in(Minor::UNRECORDED, group, plural)
-}
-
 /// Whether the objects stored under this name are built-in ones, which a definition must neither write nor delete.
-pub fn owns_storage_in(minor: Minor, group: &str, plural: &str) -> bool {
+pub fn owns_storage(minor: Minor, group: &str, plural: &str) -> bool {
     Registry::builtin(minor).stored(group, plural).is_some()
 }
 
-/// [`hides_in`] for 1.36.
-pub fn hides(group: &str, version: &str, plural: &str) -> bool {
-    hides_in(Minor::UNRECORDED, group, version, plural)
-}
-
 /// Whether a version of a custom resource cannot be served.
-pub fn hides_in(minor: Minor, group: &str, version: &str, plural: &str) -> bool {
-    owns_storage_in(minor, group, plural) || Registry::builtin(minor).entries().iter().any(|entry| entry.group == group && entry.version == version)
+pub fn hides(minor: Minor, group: &str, version: &str, plural: &str) -> bool {
+    owns_storage(minor, group, plural) || Registry::builtin(minor).entries().iter().any(|entry| entry.group == group && entry.version == version)
 }

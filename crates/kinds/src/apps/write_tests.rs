@@ -30,8 +30,12 @@ fn sample(kind: &dyn Kind, seed: u64, part: &str) -> (Value, Value) {
 
 #[test]
 fn a_status_write_without_the_template_equals_one_that_restores_it() {
-    let kinds: [&dyn Kind; 4] =
-        [&Typed::<DeploymentKind>::new(), &Typed::<ReplicaSetKind>::new(), &Typed::<DaemonSetKind>::new(), &Typed::<StatefulSetKind>::new()];
+    let kinds: [&dyn Kind; 4] = [
+        &Typed::<DeploymentKind>::of(wheelhouse_schema::Minor::UNRECORDED),
+        &Typed::<ReplicaSetKind>::of(wheelhouse_schema::Minor::UNRECORDED),
+        &Typed::<DaemonSetKind>::of(wheelhouse_schema::Minor::UNRECORDED),
+        &Typed::<StatefulSetKind>::of(wheelhouse_schema::Minor::UNRECORDED),
+    ];
     let cx = RequestContext { subresource: "status", ..RequestContext::default() };
     let mut detached = 0;
     for (seed, kind) in (0..800).zip(kinds.into_iter().cycle()) {
@@ -52,7 +56,7 @@ fn a_status_write_without_the_template_equals_one_that_restores_it() {
 fn values_and_structs_agree_on_whether_a_deployment_has_changed() {
     let mut answers = [0, 0];
     for (seed, part) in (0..900).zip(["spec", "spec", "metadata"].into_iter().cycle()) {
-        let (old, new) = sample(&Typed::<DeploymentKind>::new(), seed, part);
+        let (old, new) = sample(&Typed::<DeploymentKind>::of(wheelhouse_schema::Minor::UNRECORDED), seed, part);
         let Some(changed) = DeploymentKind::spec_changed_from_values(&new, &old) else { continue };
         assert_eq!(DeploymentKind::spec_changed(&typed::from_value(&new).unwrap(), &typed::from_value(&old).unwrap()), Some(changed), "seed {seed}");
         answers[usize::from(changed)] += 1;

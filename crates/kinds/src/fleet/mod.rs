@@ -52,6 +52,8 @@ pub use tenant::Tenant;
 
 use std::sync::Arc;
 
+use wheelhouse_schema::Minor;
+
 use crate::kind::{Kind, KindInfo, Typed};
 use crate::registry::{Profile, Registry};
 use crate::subresource::STATUS;
@@ -62,6 +64,9 @@ pub const API_VERSION: &str = "fleet.wheelhouse.dev/v1";
 
 /// Where the service's own objects live: replicas, wrapped bundles, meters, the system cluster's Cluster.
 pub const SYSTEM_NAMESPACE: &str = "wheelhouse-system";
+
+/// The system cluster is never upgraded.
+pub const SYSTEM_MINOR: Minor = Minor::UNRECORDED;
 
 /// What fleet kinds have in common: a status with its own way in, a generation, and updates that name the version they change.
 const fn info(base: KindInfo) -> KindInfo {
@@ -81,23 +86,23 @@ pub fn tenant_of_namespace(namespace: &str) -> Option<&str> {
 /// Every fleet kind, for the registry of the system's control plane.
 pub fn kinds() -> Vec<Arc<dyn Kind>> {
     vec![
-        Arc::new(Typed::<account_settings::AccountSettingsKind>::new()),
-        Arc::new(Typed::<api_key::ApiKeyKind>::new()),
-        Arc::new(Typed::<audit_policy::AuditPolicyKind>::new()),
-        Arc::new(Typed::<cluster::ClusterKind>::new()),
-        Arc::new(Typed::<control_plane_replica::ControlPlaneReplicaKind>::new()),
-        Arc::new(Typed::<destinations::DestinationsKind>::new()),
-        Arc::new(Typed::<host::HostKind>::new()),
-        Arc::new(Typed::<meter::MeterKind>::new()),
-        Arc::new(Typed::<node_group::NodeGroupKind>::new()),
-        Arc::new(Typed::<notification::NotificationKind>::new()),
-        Arc::new(Typed::<tenant::TenantKind>::new()),
+        Arc::new(Typed::<account_settings::AccountSettingsKind>::of(SYSTEM_MINOR)),
+        Arc::new(Typed::<api_key::ApiKeyKind>::of(SYSTEM_MINOR)),
+        Arc::new(Typed::<audit_policy::AuditPolicyKind>::of(SYSTEM_MINOR)),
+        Arc::new(Typed::<cluster::ClusterKind>::of(SYSTEM_MINOR)),
+        Arc::new(Typed::<control_plane_replica::ControlPlaneReplicaKind>::of(SYSTEM_MINOR)),
+        Arc::new(Typed::<destinations::DestinationsKind>::of(SYSTEM_MINOR)),
+        Arc::new(Typed::<host::HostKind>::of(SYSTEM_MINOR)),
+        Arc::new(Typed::<meter::MeterKind>::of(SYSTEM_MINOR)),
+        Arc::new(Typed::<node_group::NodeGroupKind>::of(SYSTEM_MINOR)),
+        Arc::new(Typed::<notification::NotificationKind>::of(SYSTEM_MINOR)),
+        Arc::new(Typed::<tenant::TenantKind>::of(SYSTEM_MINOR)),
     ]
 }
 
 /// What the system's control plane serves: Kubernetes and the fleet.
 pub fn system_registry() -> Registry {
-    kinds().into_iter().fold(Registry::new(Profile::System), Registry::with)
+    kinds().into_iter().fold(Registry::of(Profile::System, SYSTEM_MINOR), Registry::with)
 }
 
 #[cfg(test)]
@@ -106,7 +111,7 @@ mod tests {
 
     #[test]
     fn every_kind_brings_its_schema_and_only_the_system_serves_it() {
-        let (system, tenant) = (system_registry(), Registry::new(Profile::Tenant));
+        let (system, tenant) = (system_registry(), Registry::of(Profile::Tenant, Minor::UNRECORDED));
         for kind in kinds() {
             let info = kind.info();
             let schema = kind.schema().expect("a fleet kind has a schema");

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use wheelhouse_schema::{Field, List, ListKind, Map, Scalar, Schema, Struct, catalog};
+use wheelhouse_schema::{Field, List, ListKind, Map, Scalar, Schema, Struct, struct_catalog};
 
 pub(super) fn string() -> Schema {
     Schema::Scalar(Scalar::String)
@@ -62,7 +62,7 @@ pub(super) fn object(spec: Schema, status: Option<Schema>) -> Schema {
     let mut fields = vec![
         Field::verbatim("apiVersion", string()),
         Field::verbatim("kind", string()),
-        Field::verbatim("metadata", catalog().object_meta()),
+        Field::verbatim("metadata", struct_catalog().object_meta()),
         Field::verbatim("spec", spec),
     ];
     fields.extend(status.map(|status| Field::verbatim("status", status)));

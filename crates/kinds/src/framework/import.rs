@@ -10,7 +10,6 @@ pub const SERVER_LEASES: &str = "leases of the old API servers";
 
 /// Where a kind departs from the generic import.
 #[derive(Clone, Copy)]
-#[non_exhaustive]
 pub struct Import {
     /// The reason to leave an object out. The report counts the objects of each reason.
     pub skip: fn(&Value) -> Option<&'static str>,

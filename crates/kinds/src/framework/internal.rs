@@ -8,7 +8,7 @@ use std::fmt::Write as _;
 
 use serde_json::Value;
 use wheelhouse_meta::gotext;
-use wheelhouse_schema::{Scalar, Schema, Struct, catalog};
+use wheelhouse_schema::{Scalar, Schema, Struct, struct_catalog};
 
 /// JSON with an order of fields of its own.
 #[derive(Clone, Debug, PartialEq)]
@@ -76,7 +76,7 @@ impl Ordered {
 
 /// The versioned form, compact, with fields in Go's order.
 pub fn tagged(value: &Value, definition: &str) -> String {
-    match catalog().definition(definition) {
+    match struct_catalog().definition(definition) {
         Some(schema) => with_tags(value, &schema).compact(),
         None => gotext::json(value),
     }
@@ -84,7 +84,7 @@ pub fn tagged(value: &Value, definition: &str) -> String {
 
 /// The internal form of a struct, by its OpenAPI name.
 pub fn untagged(value: &Value, definition: &str) -> Ordered {
-    match catalog().definition(definition) {
+    match struct_catalog().definition(definition) {
         Some(schema) => without_tags(Some(value), &schema, false),
         None => Ordered::Scalar(gotext::json(value)),
     }
@@ -92,7 +92,7 @@ pub fn untagged(value: &Value, definition: &str) -> Ordered {
 
 /// Some fields of a struct in the internal form, in the order given: what upstream keeps as a struct of its own inside another.
 pub fn some_untagged(value: &Value, definition: &str, names: &[&str]) -> Ordered {
-    let (Some(Schema::Struct(fields)), Some(map)) = (catalog().definition(definition), value.as_object()) else {
+    let (Some(Schema::Struct(fields)), Some(map)) = (struct_catalog().definition(definition), value.as_object()) else {
         return Ordered::Scalar(gotext::json(value));
     };
     let known = names.iter().filter_map(|name| fields.field(name));
@@ -149,7 +149,7 @@ fn struct_without_tags(value: Option<&Value>, fields: &Struct) -> Ordered {
         "io.k8s.api.core.v1.PodSpec" => return pod_spec(map, fields),
         // These of the shared machinery keep their tags.
         name if name.starts_with("io.k8s.apimachinery.") => {
-            let schema = catalog().definition(name).unwrap_or(Schema::Any);
+            let schema = struct_catalog().definition(name).unwrap_or(Schema::Any);
             return with_tags(&Value::Object(map.clone()), &schema);
         }
         _ => {}

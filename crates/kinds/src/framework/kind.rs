@@ -18,7 +18,7 @@ use serde_json::Value;
 use wheelhouse_base::Timestamp;
 use wheelhouse_meta::field::{ErrorList, FieldError, Path};
 use wheelhouse_meta::object::Object as _;
-use wheelhouse_schema::{Gate, Minor, Schema, catalog, catalog_of, gated};
+use wheelhouse_schema::{Gate, Minor, Schema, catalog_of, gated, struct_catalog};
 
 pub use super::gates::{Dropping, GatedError, Prepared};
 pub use super::info::{Action, KindInfo, Scope, Subresource, Verb};
@@ -89,6 +89,8 @@ pub struct Requester<'a> {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RequestContext<'a> {
     pub now: Timestamp,
+    /// The minor that the kind is served in, set by [`Typed`].
+    pub minor: Minor,
     /// `None` only where no request stands behind a preparation.
     pub user: Option<Requester<'a>>,
     /// Randomness for names that the kind itself makes.
@@ -125,7 +127,7 @@ pub trait Kind: Send + Sync + 'static {
     /// The schema of the stored version. Built-in kinds have theirs in the table; the fleet's kinds and custom resources bring their own.
     fn schema(&self) -> Option<Schema> {
         let info = self.info();
-        catalog().kind(info.group, info.version, info.kind).map(|kind| kind.schema.clone())
+        struct_catalog().kind(info.group, info.version, info.kind).map(|kind| kind.schema.clone())
     }
 
     /// The gate without which the kind is not served.
@@ -283,7 +285,7 @@ pub trait TypedKind: Send + Sync + 'static {
     const DROPPING: Dropping = Dropping::First;
     /// Status fields that some minor has and [`TypedKind::Object`] lacks. They are kept as they came.
     const LATER_FIELDS: &'static [LaterField] = &[];
-    /// The gates with which [`TypedKind::default_in`] sets more than before. Stored objects are not defaulted when they are read, so while one
+    /// The gates with which [`TypedKind::gated_defaults`] sets more than before. Stored objects are not defaulted when they are read, so while one
     /// of these is on, an update is compared with the defaulted stored object.
     const DEFAULTING_GATES: &'static [Gate] = &[];
 
@@ -302,10 +304,9 @@ pub trait TypedKind: Send + Sync + 'static {
         let _ = object;
     }
 
-    /// Replaces [`TypedKind::default`] for a kind whose defaults depend on a gate.
-    fn default_in(object: &mut Self::Object, minor: Minor) {
-        let _ = minor;
-        Self::default(object);
+    /// The defaults that depend on a gate. They are set after those of [`TypedKind::default`].
+    fn gated_defaults(object: &mut Self::Object, minor: Minor) {
+        let _ = (object, minor);
     }
 
     /// Errors about values that a gate allows or forbids. Rules that apply neither to `minor` nor to the next
@@ -318,18 +319,6 @@ pub trait TypedKind: Send + Sync + 'static {
     fn prepare_create(object: &mut Self::Object, cx: &RequestContext<'_>) -> Verdict;
 
     fn prepare_update(new: &mut Self::Object, old: &Self::Object, cx: &RequestContext<'_>) -> Verdict;
-
-    /// Replaces [`TypedKind::prepare_create`] for a kind whose preparation depends on a gate.
-    fn prepare_create_in(object: &mut Self::Object, cx: &RequestContext<'_>, minor: Minor) -> Verdict {
-        let _ = minor;
-        Self::prepare_create(object, cx)
-    }
-
-    /// The same for [`TypedKind::prepare_update`].
-    fn prepare_update_in(new: &mut Self::Object, old: &Self::Object, cx: &RequestContext<'_>, minor: Minor) -> Verdict {
-        let _ = minor;
-        Self::prepare_update(new, old, cx)
-    }
 
     /// See [`Kind::with_hidden_fields`].
     fn with_hidden_fields(object: &Value) -> Option<Value> {
@@ -405,20 +394,14 @@ struct Schemas {
 }
 
 impl<T: TypedKind> Typed<T> {
-    /// The kind as 1.36 has it. Not `Default`, whose method would be mistaken for [`Kind::default`].
-    #[allow(clippy::new_without_default, reason = "see above")]
-    pub const fn new() -> Self {
-        Self::of(Minor::UNRECORDED)
-    }
-
     pub const fn of(minor: Minor) -> Self {
         Self { minor, schemas: OnceLock::new(), kind: PhantomData }
     }
 
     fn schemas(&self) -> Schemas {
         *self.schemas.get_or_init(|| {
-            let [served, of_struct] =
-                [catalog_of(self.minor), catalog()].map(|types| types.kind(T::INFO.group, T::INFO.version, T::INFO.kind).map(|kind| &kind.schema));
+            let [served, of_struct] = [catalog_of(self.minor), struct_catalog()]
+                .map(|types| types.kind(T::INFO.group, T::INFO.version, T::INFO.kind).map(|kind| &kind.schema));
             Schemas { served, of_struct: of_struct.or(served) }
         })
     }
@@ -445,7 +428,7 @@ impl<T: TypedKind> Typed<T> {
     }
 
     fn spec_differs(new: &Value, old: &Value) -> bool {
-        let old = &*semantic::comparable(&T::INFO, new, old, "");
+        let old = &*semantic::comparable(self.minor, &T::INFO, new, old, "");
         if let Some(changed) = T::spec_changed_from_values(new, old) {
             return changed;
         }
@@ -527,7 +510,8 @@ impl<T: TypedKind> Kind for Typed<T> {
         let sent = other.map(|schema| (object.clone(), schema));
         // A body that the struct refuses is reported by the preparation that follows.
         let _ = self.edit(object, typed::Stage::Defaulted, |typed, _| {
-            T::default_in(typed, self.minor);
+            T::default(typed);
+            T::gated_defaults(typed, self.minor);
             Ok(())
         });
         later.restore(object);
@@ -552,20 +536,22 @@ impl<T: TypedKind> Kind for Typed<T> {
         if !(writes_status && T::DROPPING == Dropping::UnlessStatusWrite) {
             self.drop_disabled(new, old);
         }
-        semantic::canonicalize(&T::INFO, new, old.unwrap_or(&Value::Null));
-        let stored = old.map(|old| semantic::comparable(&T::INFO, new, old, cx.subresource));
+        semantic::canonicalize(self.minor, &T::INFO, new, old.unwrap_or(&Value::Null));
+        let stored = old.map(|old| semantic::comparable(self.minor, &T::INFO, new, old, cx.subresource));
         let stored = stored.as_deref();
         let later = LaterFields::read(old.filter(|_| !writes_status).unwrap_or(&*new), T::LATER_FIELDS, minor);
         let detached = stored.filter(|_| writes_status && T::STATUS_IGNORES_TEMPLATE).and_then(|stored| StatusTemplate::detach(new, stored));
         let prepare = |typed: &mut T::Object, raw: &Value| {
-            let cx = RequestContext { raw: Some(raw), ..*cx };
-            let Some(stored) = stored else { return Ok(T::prepare_create_in(typed, &cx, minor)) };
+            let cx = RequestContext { raw: Some(raw), minor, ..*cx };
+            let Some(stored) = stored else { return Ok(T::prepare_create(typed, &cx)) };
             let mut old = Self::read_stored(detached.as_ref().map_or(stored, |detached| &detached.stored))?;
             if self.has_later_defaults() && !writes_status {
-                T::default_in(typed, minor);
-                T::default_in(&mut old, minor);
+                T::default(typed);
+                T::gated_defaults(typed, minor);
+                T::default(&mut old);
+                T::gated_defaults(&mut old, minor);
             }
-            Ok(T::prepare_update_in(typed, &old, &cx, minor))
+            Ok(T::prepare_update(typed, &old, &cx))
         };
         let edited = self.edit(new, typed::Stage::Stored, prepare);
         if let Some(detached) = detached {
@@ -584,7 +570,7 @@ impl<T: TypedKind> Kind for Typed<T> {
 
     fn validate_stored(&self, object: &Value, cx: &RequestContext<'_>) -> ErrorList {
         let verdict = match (Self::read_stored(object), Self::read_stored(object)) {
-            (Ok(mut unchanged), Ok(old)) => T::prepare_update_in(&mut unchanged, &old, &RequestContext { raw: Some(object), ..*cx }, self.minor),
+            (Ok(mut unchanged), Ok(old)) => T::prepare_update(&mut unchanged, &old, &RequestContext { raw: Some(object), minor: self.minor, ..*cx }),
             (Err(unreadable), _) | (_, Err(unreadable)) => unreadable,
         };
         gates::settle(verdict, T::gated_rules(object, self.minor), gates::gate_of, self.minor).verdict.errors

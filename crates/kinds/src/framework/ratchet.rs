@@ -19,7 +19,7 @@ pub fn tolerate_stored<T: TypedKind>(mut verdict: Verdict, stored: &Value, cx: &
     let (Ok(mut unchanged), Ok(old)) = (typed::from_value(stored), typed::from_value(stored)) else { return verdict };
     // Other subresources reject some objects whatever the change, as `resize` does for static pods. Those errors must stay.
     let subresource = if cx.subresource == "status" { "status" } else { "" };
-    let existing = T::prepare_update_in(&mut unchanged, &old, &RequestContext { raw: Some(stored), subresource, ..*cx }, minor);
+    let existing = T::prepare_update(&mut unchanged, &old, &RequestContext { raw: Some(stored), subresource, minor, ..*cx });
     let existing: BTreeSet<String> = existing.errors.iter().map(ToString::to_string).collect();
     verdict.errors = verdict.errors.into_iter().filter(|error| !existing.contains(&error.to_string())).collect();
     verdict

@@ -11,7 +11,6 @@ use super::restore::Present;
 
 /// The hooks of a kind whose data has copies.
 #[derive(Clone, Copy)]
-#[non_exhaustive]
 pub struct Refiller {
     /// A cluster-scoped kind whose past objects name the copies, and the prefix of their names.
     pub records: (&'static KindInfo, &'static str),
@@ -33,7 +32,6 @@ pub type Plan = fn(past: &Value, record: Option<&Value>, live: Option<&Value>, w
 
 /// Which data the user has asked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Wish<'a> {
     /// Only the very data that was deleted.
     Undo,
@@ -46,7 +44,6 @@ pub enum Wish<'a> {
 
 /// What happens to the data of a past object.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Refill {
     /// It is restored as an object only, with a note about its copies.
     No(Option<&'static str>),
@@ -61,7 +58,6 @@ pub enum Refill {
 }
 
 /// The deletion of a user.
-#[non_exhaustive]
 pub struct Stop {
     /// Nothing would confirm a graceful one.
     pub is_forced: bool,
@@ -69,7 +65,6 @@ pub struct Stop {
 }
 
 /// The data of a replaced object.
-#[non_exhaustive]
 pub struct Leftover {
     pub note: String,
     /// If the data is kept, the selection whose restore brings it back, as `KIND/NAME`.

@@ -19,7 +19,6 @@ pub use super::status::has_condition;
 
 /// Where a kind departs from the generic restore.
 #[derive(Clone, Copy)]
-#[non_exhaustive]
 pub struct Restore {
     /// Whether a past object had ended, so that it does not return.
     pub has_ended: Option<fn(&Value) -> bool>,
@@ -101,7 +100,6 @@ impl Restore {
 
 /// The result of [`Restore::missing_data`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum MissingData {
     /// The data cannot return.
     Gone,
@@ -123,7 +121,6 @@ pub(crate) fn template_mounts(workload: &Value, claim: &str) -> bool {
 
 /// The result of [`Restore::reconnect`].
 #[derive(Default)]
-#[non_exhaustive]
 pub struct Reconnection {
     pub note: Option<String>,
     /// Another object to update first.
@@ -131,7 +128,6 @@ pub struct Reconnection {
 }
 
 /// An object in the namespace of a restored one that is deleted as a consequence.
-#[non_exhaustive]
 pub struct Casualty {
     pub kind: &'static KindInfo,
     pub name: String,

@@ -8,7 +8,7 @@ use std::borrow::Cow;
 
 use serde_json::{Map, Value};
 use wheelhouse_meta::Quantity;
-use wheelhouse_schema::{Presence, Scalar, Schema, catalog};
+use wheelhouse_schema::{Minor, Presence, Scalar, Schema, catalog_of, struct_catalog};
 
 use crate::kind::KindInfo;
 
@@ -17,8 +17,8 @@ const CORE: &str = "io.k8s.api.core.v1.";
 const MILLI: i32 = -3;
 
 /// Canonicalizes the parts of `object` that differ from `stored`, which is null on create.
-pub fn canonicalize(info: &KindInfo, object: &mut Value, stored: &Value) {
-    if let Some(schema) = schema_of(info) {
+pub fn canonicalize(minor: Minor, info: &KindInfo, object: &mut Value, stored: &Value) {
+    if let Some(schema) = schema_of(minor, info) {
         // Metadata is always canonical, and comparing its managed fields would cost the most.
         let metadata = object.get_mut("metadata").map(Value::take);
         canonicalize_value(object, stored, schema);
@@ -31,9 +31,9 @@ pub fn canonicalize(info: &KindInfo, object: &mut Value, stored: &Value) {
 /// Returns `old` with each quantity spelled as in `new` where both have the same value, so that `==` compares them by value.
 ///
 /// Only the part that `subresource` can write is respelled, because strategies copy the rest from the old object.
-pub fn comparable<'a>(info: &KindInfo, new: &Value, old: &'a Value, subresource: &str) -> Cow<'a, Value> {
+pub fn comparable<'a>(minor: Minor, info: &KindInfo, new: &Value, old: &'a Value, subresource: &str) -> Cow<'a, Value> {
     let mut result = Cow::Borrowed(old);
-    let (Some(schema), Some(fields)) = (schema_of(info), old.as_object()) else { return result };
+    let (Some(schema), Some(fields)) = (schema_of(minor, info), old.as_object()) else { return result };
     for (name, value) in fields {
         let writable = name != "metadata" && (name == "status") == (subresource == "status");
         if writable && let Some(value) = schema.child(name).and_then(|schema| respell(&new[name], value, schema, false)) {
@@ -48,7 +48,7 @@ pub fn same_template(left: &Value, right: &Value) -> bool {
     if left == right {
         return true;
     }
-    let Some(schema) = catalog().definition("io.k8s.api.core.v1.PodTemplateSpec") else { return false };
+    let Some(schema) = struct_catalog().definition("io.k8s.api.core.v1.PodTemplateSpec") else { return false };
     let [left, right] = [left, right].map(|template| {
         let mut template = template.clone();
         canonicalize_value(&mut template, &Value::Null, &schema);
@@ -57,8 +57,8 @@ pub fn same_template(left: &Value, right: &Value) -> bool {
     left == respell(&left, &right, &schema, false).unwrap_or(right)
 }
 
-fn schema_of(info: &KindInfo) -> Option<&'static Schema> {
-    catalog().kind(info.group, info.version, info.kind).map(|kind| &kind.schema)
+fn schema_of(minor: Minor, info: &KindInfo) -> Option<&'static Schema> {
+    catalog_of(minor).kind(info.group, info.version, info.kind).map(|kind| &kind.schema)
 }
 
 fn core_type(schema: &Schema) -> Option<&str> {

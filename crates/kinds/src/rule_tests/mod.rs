@@ -89,7 +89,7 @@ fn mismatch(case: &Case, (object, Prepared { verdict, .. }): &(Value, Prepared))
 }
 
 fn run(file: &str) {
-    let registry = Registry::new(Profile::Tenant);
+    let registry = Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED);
     let cases: Vec<Case> = read(file).lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert!(!cases.is_empty());
     let failures: Vec<String> = cases.iter().filter_map(|case| mismatch(case, &send(&registry, case))).collect();

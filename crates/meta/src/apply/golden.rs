@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
-use wheelhouse_schema::{FieldValidation, Schema, catalog, decode_value, normalise};
+use wheelhouse_schema::{FieldValidation, Schema, decode_value, normalise, struct_catalog};
 
 use super::{ApplyError, Manager, SingleVersion, apply, update};
 use crate::object::Object;
@@ -94,7 +94,7 @@ fn uncovered(merged: &Value, after: &Value, path: &str) -> Option<String> {
 }
 
 fn check(case: &Case) -> Result<(), String> {
-    let kind = catalog().kind(&case.group, &case.version, &case.kind).ok_or("not in the table")?;
+    let kind = struct_catalog().kind(&case.group, &case.version, &case.kind).ok_or("not in the table")?;
     let schema = &kind.schema;
     let api_version = if case.group.is_empty() { case.version.clone() } else { format!("{}/{}", case.group, case.version) };
     let merged = match (run(case, schema, &api_version).map_err(|e| e.into_status()), &case.message) {

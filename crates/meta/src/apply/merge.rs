@@ -145,15 +145,15 @@ fn interleave(live: &[Value], applied: &[Value], list: &List) -> Vec<Value> {
 
 #[cfg(test)]
 mod tests {
-    use wheelhouse_schema::catalog;
     use wheelhouse_schema::sample::Sampler;
+    use wheelhouse_schema::struct_catalog;
 
     use super::*;
     use crate::apply::typed::validate;
 
     #[test]
     fn copying_and_merging_by_position_equal_merging_by_name() {
-        let container = catalog().definition("io.k8s.api.core.v1.Container").unwrap();
+        let container = struct_catalog().definition("io.k8s.api.core.v1.Container").unwrap();
         for (seed, name) in (0..2000).zip(["env", "ports"].into_iter().cycle()) {
             let schema = child_schema(&container, name);
             let list = associative(schema).unwrap();

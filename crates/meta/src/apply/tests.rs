@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
-use wheelhouse_schema::catalog;
+use wheelhouse_schema::struct_catalog;
 
 use super::{ApplyError, LAST_APPLIED, Manager, SingleVersion, apply, check_type, update};
 use crate::gvk::GroupVersionKind;
@@ -23,7 +23,7 @@ impl World {
     }
 
     fn versions() -> SingleVersion<'static> {
-        let kind = catalog().kind("", "v1", "ConfigMap").expect("config maps are in the table");
+        let kind = struct_catalog().kind("", "v1", "ConfigMap").expect("config maps are in the table");
         SingleVersion { api_version: "v1", schema: &kind.schema }
     }
 

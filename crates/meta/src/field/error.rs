@@ -217,10 +217,6 @@ impl FieldError {
         Self::invalid(path, value, IMMUTABLE)
     }
 
-    pub fn type_invalid(path: &Path<'_>, value: impl Into<BadValue>, detail: impl Into<String>) -> Self {
-        Self::new(FieldErrorKind::TypeInvalid, path, value.into(), detail)
-    }
-
     pub fn internal(path: &Path<'_>, error: impl fmt::Display) -> Self {
         Self::new(FieldErrorKind::Internal, path, BadValue::Omitted, error.to_string())
     }

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 use serde_json::Value;
-use wheelhouse_schema::{FieldValidation, catalog, decode_value, normalise};
+use wheelhouse_schema::{FieldValidation, decode_value, normalise, struct_catalog};
 
 use super::{PatchError, json_patch, merge_patch, strategic_merge_patch};
 
@@ -25,7 +25,7 @@ struct Case {
 }
 
 fn apply(case: &Case) -> Result<Value, PatchError> {
-    let kind = catalog().kind(&case.group, &case.version, &case.kind).expect("a recorded kind is in the table");
+    let kind = struct_catalog().kind(&case.group, &case.version, &case.kind).expect("a recorded kind is in the table");
     let schema = &kind.schema;
     let patched = match case.patch_type.as_str() {
         "json" => json_patch(&case.before, case.patch.as_bytes())?,

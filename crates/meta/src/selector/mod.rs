@@ -8,7 +8,7 @@ mod label;
 mod parse;
 
 pub use field::{FieldOperator, FieldRequirement, FieldSelector, FieldSelectorError, ONLY_NAME_AND_NAMESPACE};
-pub use label::{LabelSelector, Operator, Requirement, SelectorError, labels_to_string};
+pub use label::{LabelSelector, Operator, Requirement, SelectorError};
 
 #[cfg(test)]
 mod golden;

@@ -16,10 +16,6 @@ without the continue parameter, or use the continue token in this response to re
 provided token results in an inconsistent list - objects that were created, modified, or deleted between the time the first chunk was \
 returned and now may show up in the list.";
 
-/// An inconsistent continue token that is itself too old.
-pub const INCONSISTENT_CONTINUE_TOO_OLD: &str = "The provided continue parameter is too old to display a consistent list result. You must \
-start a new list without the continue parameter.";
-
 /// A list at an exact revision that is compacted.
 pub const RESOURCE_VERSION_TOO_OLD: &str = "The resourceVersion for the provided list is too old.";
 
@@ -186,12 +182,6 @@ impl Status {
         Self::failure(422, Reason::Invalid, message, Some(details))
     }
 
-    /// The resource exists but does not offer the verb (`create`, `deletecollection` …).
-    pub fn method_not_supported(resource: &GroupResource, action: &str) -> Self {
-        let message = format!("{action} is not supported on resources of kind {}", quote(&resource.to_string()));
-        Self::failure(405, Reason::MethodNotAllowed, message, Some(details(resource, "")))
-    }
-
     /// The path takes no such HTTP method.
     pub fn method_not_allowed() -> Self {
         Self::failure(
@@ -237,13 +227,6 @@ impl Status {
     pub fn too_many_requests(message: impl Into<String>, retry_after_seconds: u32) -> Self {
         let details = StatusDetails { retry_after_seconds, ..StatusDetails::default() };
         Self::failure(429, Reason::TooManyRequests, message, Some(details))
-    }
-
-    /// The operation was refused for now; `action` is the verb as the message names it. The code is 500, as upstream's.
-    pub fn server_timeout(resource: &GroupResource, action: &str, retry_after_seconds: u32) -> Self {
-        let message = format!("The {action} operation against {resource} could not be completed at this time, please try again.");
-        let details = StatusDetails { retry_after_seconds, ..details(resource, action) };
-        Self::failure(500, Reason::ServerTimeout, message, Some(details))
     }
 
     /// The outcome is unknown: the write may still happen.

@@ -220,20 +220,6 @@ pub fn c_identifier(value: &str) -> Vec<String> {
     if valid { Vec::new() } else { vec![regex_error(WORDS, "[A-Za-z_][A-Za-z0-9_]*", &["my_name", "MY_NAME", "MyName"])] }
 }
 
-/// The strict rule for environment variable names, still used where objects predate the relaxed one.
-pub fn env_var_name(value: &str) -> Vec<String> {
-    const WORDS: &str = "a valid environment variable name must consist of alphabetic characters, digits, '_', '-', or '.', and must not \
-                         start with a digit";
-    let inner = |b: u8| b.is_ascii_alphanumeric() || matches!(b, b'-' | b'.' | b'_');
-    let mut errors = Vec::new();
-    let starts_well = value.bytes().next().is_some_and(|b| inner(b) && !b.is_ascii_digit());
-    if !starts_well || !value.bytes().all(inner) {
-        errors.push(regex_error(WORDS, "[-._a-zA-Z][-._a-zA-Z0-9]*", &["my.env-name", "MY_ENV.NAME", "MyEnvName1"]));
-    }
-    errors.extend(parent_directory(value));
-    errors
-}
-
 /// The relaxed rule, general since 1.34 (KEP-4369): any printable ASCII but `=`.
 pub fn relaxed_env_var_name(value: &str) -> Vec<String> {
     let mut errors = Vec::new();
@@ -376,7 +362,6 @@ mod tests {
         assert_eq!(config_map_key("..a"), ["must not start with '..'"]);
         assert!(relaxed_env_var_name("1 a b!").is_empty());
         assert!(!relaxed_env_var_name("a=b").is_empty());
-        assert!(!env_var_name("1a").is_empty());
         assert!(c_identifier("_a1").is_empty() && !c_identifier("1").is_empty());
         assert_eq!(port_name("bad port name that is long").len(), 2);
         assert!(percent("50%").is_empty() && !percent("%").is_empty());

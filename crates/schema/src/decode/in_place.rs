@@ -96,7 +96,7 @@ fn has_reserved_key(value: &Value) -> bool {
 #[cfg(test)]
 mod tests {
     use crate::sample::Sampler;
-    use crate::{Field, ListKind, Scalar, Schema, Struct, catalog, normalise};
+    use crate::{Field, ListKind, Scalar, Schema, Struct, normalise, struct_catalog};
 
     fn draw_struct(random: &mut Sampler, depth: usize) -> Schema {
         let fields = ["a", "metadata", "z"].map(|name| Field::verbatim(name, draw_schema(random, depth)));
@@ -106,7 +106,7 @@ mod tests {
     fn draw_schema(random: &mut Sampler, depth: usize) -> Schema {
         match random.below(if depth == 0 { 4 } else { 7 }) {
             0 => Schema::Any,
-            1 => catalog().object_meta(),
+            1 => struct_catalog().object_meta(),
             2 | 3 => Schema::Scalar([Scalar::String, Scalar::Int64, Scalar::IntOrString, Scalar::Time, Scalar::Quantity][random.below(5)]),
             4 => Schema::list(draw_schema(random, depth - 1), ListKind::Atomic, Vec::new()),
             5 => Schema::map(draw_schema(random, depth - 1), false),
@@ -128,7 +128,7 @@ mod tests {
     #[test]
     fn decoding_in_place_equals_the_visitor() {
         let mut in_place = 0;
-        for (seed, kind) in (0..1500).zip(catalog().kinds().iter().cycle()) {
+        for (seed, kind) in (0..1500).zip(struct_catalog().kinds().iter().cycle()) {
             let mut sampler = if seed % 2 == 0 { Sampler::new(seed) } else { Sampler::new(seed).with_defects() };
             let sent = sampler.value(&kind.schema);
             let mut stored = sent.clone();

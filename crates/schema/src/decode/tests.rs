@@ -1,11 +1,11 @@
 use serde_json::json;
 
 use super::*;
-use crate::catalog;
+use crate::struct_catalog;
 use crate::types::{Field, Scalar, Struct};
 
 fn kind(group: &str, version: &str, kind: &str) -> Schema {
-    catalog().kind(group, version, kind).unwrap().schema.clone()
+    struct_catalog().kind(group, version, kind).unwrap().schema.clone()
 }
 
 fn problems(text: &str) -> Vec<String> {
@@ -178,7 +178,7 @@ fn json_schema_choices_are_pruned_but_never_strict() {
 fn run_time_schemas_keep_what_validation_will_judge() {
     let mut spec = Struct::new(vec![Field::verbatim("size", Schema::Scalar(Scalar::Int64))]);
     spec.preserve_unknown = false;
-    let partial = catalog().partial_object().as_struct().unwrap();
+    let partial = struct_catalog().partial_object().as_struct().unwrap();
     let mut fields: Vec<Field> = partial.fields.clone();
     fields.push(Field::verbatim("spec", spec.into()));
     let thing: Schema = Struct::new(fields).into();

@@ -263,7 +263,7 @@ impl<'a, 'r> Seed<'a, 'r> {
 
     /// The JSONSchemaProps inside a choice are read by a decoder of their own upstream, which knows no strictness.
     fn choice<E: Error>(self, value: Value) -> Result<Value, E> {
-        let props = match crate::catalog().definition(types::JSON_SCHEMA_PROPS) {
+        let props = match crate::struct_catalog().definition(types::JSON_SCHEMA_PROPS) {
             Some(props) => props,
             None => return Ok(value),
         };
@@ -386,7 +386,7 @@ fn lookup<'a>(of: &'a Struct, key: &str) -> Option<Found<'a>> {
     if !of.embedded_resource {
         return None;
     }
-    let implied: &'static Struct = crate::catalog().partial_object().as_struct()?;
+    let implied: &'static Struct = crate::struct_catalog().partial_object().as_struct()?;
     implied.field(key).map(|field| found(field, None))
 }
 

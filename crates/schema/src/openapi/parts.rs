@@ -79,7 +79,7 @@ mod tests {
             schema: None,
             props: Some(json!({"type": "object", "description": kind})),
         });
-        let whole = Documents::new("v1.36.2", resources.to_vec());
+        let whole = Documents::of(crate::Minor::UNRECORDED, resources.to_vec());
         let parts = resources.map(|resource| whole.v3_part(resource));
         assert_eq!(V3Part::join(&parts.each_ref()).unwrap(), whole.v3("apis/pets.example.com/v1").unwrap().json);
         assert_eq!(whole.v3_group("pets.example.com"), whole.v3("apis/pets.example.com").unwrap().json);

@@ -51,7 +51,7 @@ fn custom() -> Resource {
         Field::verbatim("tags", Schema::list(Schema::Scalar(Scalar::String), ListKind::Set, Vec::new())),
     ]);
     spec.preserve_unknown = true;
-    let mut fields = crate::catalog().partial_object().as_struct().unwrap().fields.clone();
+    let mut fields = crate::struct_catalog().partial_object().as_struct().unwrap().fields.clone();
     fields.push(Field::verbatim("spec", spec.into()));
     let mut thing = resource("k.example.com", "Thing", "things");
     thing.schema = Some(Struct::new(fields).into());
@@ -77,7 +77,7 @@ fn without_descriptions(value: &mut Value) {
 
 #[test]
 fn documents_equal_upstreams() {
-    let documents = Documents::new("v1.36.2", vec![resource("coordination.k8s.io", "Lease", "leases"), budget()]);
+    let documents = Documents::of(crate::Minor::UNRECORDED, vec![resource("coordination.k8s.io", "Lease", "leases"), budget()]);
     for (path, recorded) in [
         ("apis/coordination.k8s.io/v1", include_str!("../../testdata/openapi-coordination-v1.json")),
         ("apis/policy/v1", include_str!("../../testdata/openapi-policy-v1.json")),
@@ -96,7 +96,7 @@ fn documents_equal_upstreams() {
 
 #[test]
 fn the_index_names_every_document_with_its_hash() {
-    let documents = Documents::new("v1.36.2", vec![pod(), budget()]);
+    let documents = Documents::of(crate::Minor::UNRECORDED, vec![pod(), budget()]);
     let index = parsed(documents.index());
     let paths: Vec<&String> = index["paths"].as_object().unwrap().keys().collect();
     assert_eq!(paths, ["api", "api/v1", "apis", "apis/policy", "apis/policy/v1"]);
@@ -105,18 +105,18 @@ fn the_index_names_every_document_with_its_hash() {
     assert_eq!(documents.v3("apis/policy/v1").unwrap().hash, hash);
     assert!(documents.v3("apis/nope/v1").is_none());
 
-    let again = Documents::new("v1.36.2", vec![pod(), budget()]);
+    let again = Documents::of(crate::Minor::UNRECORDED, vec![pod(), budget()]);
     assert_eq!(again.index().json, documents.index().json);
     let mut fewer = budget();
     fewer.verbs.pop();
-    let other = Documents::new("v1.36.2", vec![pod(), fewer]);
+    let other = Documents::of(crate::Minor::UNRECORDED, vec![pod(), fewer]);
     assert_ne!(other.v3_hash("apis/policy/v1"), Some(hash));
     assert_eq!(other.v3_hash("api/v1"), documents.v3_hash("api/v1"));
 }
 
 #[test]
 fn clients_find_what_they_look_up() {
-    let documents = Documents::new("v1.36.2", vec![pod()]);
+    let documents = Documents::of(crate::Minor::UNRECORDED, vec![pod()]);
     let document = parsed(documents.v3("api/v1").unwrap());
     let item = &document["paths"]["/api/v1/namespaces/{namespace}/pods/{name}"];
     let names: Vec<&str> = item["patch"]["parameters"].as_array().unwrap().iter().filter_map(|p| p["name"].as_str()).collect();
@@ -137,7 +137,7 @@ fn clients_find_what_they_look_up() {
 
 #[test]
 fn every_reference_has_its_definition() {
-    let documents = Documents::new("v1.36.2", vec![pod(), budget(), custom()]);
+    let documents = Documents::of(crate::Minor::UNRECORDED, vec![pod(), budget(), custom()]);
     let check = |document: &Value, prefix: &str, definitions: &Value| {
         let text = document.to_string();
         for part in text.split("\"$ref\":\"").skip(1) {
@@ -158,7 +158,7 @@ fn every_reference_has_its_definition() {
 
 #[test]
 fn custom_kinds_are_described_from_their_schema() {
-    let documents = Documents::new("v1.36.2", vec![custom()]);
+    let documents = Documents::of(crate::Minor::UNRECORDED, vec![custom()]);
     let document = parsed(documents.v3("apis/k.example.com/v1").unwrap());
     let thing = &document["components"]["schemas"]["com.example.k.v1.Thing"];
     assert_eq!(thing["x-kubernetes-group-version-kind"], json!([{"group": "k.example.com", "kind": "Thing", "version": "v1"}]));
@@ -198,7 +198,7 @@ fn first(bytes: &[u8], number: u32) -> &[u8] {
 
 #[test]
 fn the_protobuf_form_has_every_path_and_definition() {
-    let documents = Documents::new("v1.36.2", vec![budget(), custom()]);
+    let documents = Documents::of(crate::Minor::UNRECORDED, vec![budget(), custom()]);
     let v2 = parsed(documents.v2());
     let bytes = &documents.v2_protobuf().json;
     assert_eq!(first(bytes, 1), b"2.0");
@@ -209,8 +209,8 @@ fn the_protobuf_form_has_every_path_and_definition() {
 
 #[test]
 fn custom_kinds_are_added_to_the_swagger_document() {
-    let base = Documents::new("v1.36.2", vec![pod(), budget()]);
-    let added = Documents::new("v1.36.2", vec![custom()]);
+    let base = Documents::of(crate::Minor::UNRECORDED, vec![pod(), budget()]);
+    let added = Documents::of(crate::Minor::UNRECORDED, vec![custom()]);
     let whole: Value = serde_json::from_slice(&base.v2_with(&[added.addition(&base)], false)).unwrap();
     let alone: Value = serde_json::from_slice(&base.v2().json).unwrap();
     let count = |document: &Value, key: &str| document[key].as_object().unwrap().len();
@@ -229,7 +229,7 @@ fn custom_kinds_are_added_to_the_swagger_document() {
 fn swagger_says_nothing_where_anything_may_stand() {
     let resource = |props: Value| Resource { props: Some(props), ..custom() };
     let definition = |props: Value| -> Value {
-        let document: Value = serde_json::from_slice(&Documents::new("v1.36.2", vec![resource(props)]).v2().json).unwrap();
+        let document: Value = serde_json::from_slice(&Documents::of(crate::Minor::UNRECORDED, vec![resource(props)]).v2().json).unwrap();
         document["definitions"][&super::paths::definition(Minor::UNRECORDED, &custom().group, &custom().version, &custom().kind)].clone()
     };
     let open =
@@ -264,7 +264,7 @@ fn a_minors_documents_have_its_version_fields_and_descriptions() {
 
 #[test]
 fn documents_without_a_minor_are_those_of_1_36() {
-    let (plain, of_minor) = (Documents::new("v1.36.2", vec![budget()]), Documents::of(Minor::UNRECORDED, vec![budget()]));
+    let (plain, of_minor) = (Documents::of(crate::Minor::UNRECORDED, vec![budget()]), Documents::of(Minor::UNRECORDED, vec![budget()]));
     assert_eq!(plain.index().json, of_minor.index().json);
     assert_eq!(plain.v2().json, of_minor.v2().json);
 }

@@ -96,7 +96,7 @@ pub fn list_object<'a>(api_version: &str, kind: &str, metadata: &Value, items: i
 /// The bytes of a list before and after its items, for a list that is sent in pieces. `items_len` is the length of all that [`put_list_item`] writes.
 pub fn list_frame(api_version: &str, kind: &str, metadata: &Value, items_len: usize) -> Result<[Vec<u8>; 2], ProtobufError> {
     let mut list_meta = Vec::new();
-    put_nested(&mut list_meta, 1, |out| encode_into(metadata, &crate::catalog().list_meta(), &Wording::default(), out))?;
+    put_nested(&mut list_meta, 1, |out| encode_into(metadata, &crate::struct_catalog().list_meta(), &Wording::default(), out))?;
     let (mut head, mut tail) = (MAGIC.to_vec(), Vec::new());
     put_head(&mut head, api_version, kind);
     put_tag(&mut head, 2, LENGTH);

@@ -201,7 +201,7 @@ impl Reading {
     }
 
     fn choice(&mut self, raw: &[u8], choice: Choice) -> Read<Value> {
-        let props = crate::catalog().definition(types::JSON_SCHEMA_PROPS);
+        let props = crate::struct_catalog().definition(types::JSON_SCHEMA_PROPS);
         let props = props.ok_or(ProtobufError::Malformed("no JSONSchemaProps"))?;
         let (schema_number, other_number) = match choice {
             Choice::SchemaOrBool => (2, 1),

@@ -8,7 +8,7 @@ use serde_json::json;
 use super::*;
 use crate::decode::MAX_VALUES;
 use crate::types::Schema;
-use crate::{catalog, normalise};
+use crate::{normalise, struct_catalog};
 use serde_json::Value;
 
 struct Recorded {
@@ -36,7 +36,7 @@ fn pod() -> Recorded {
 
 fn schema_of(unknown: &Unknown<'_>) -> Schema {
     let (group, version) = unknown.api_version.split_once('/').unwrap_or(("", &unknown.api_version));
-    catalog().kind(group, version, &unknown.kind).unwrap().schema.clone()
+    struct_catalog().kind(group, version, &unknown.kind).unwrap().schema.clone()
 }
 
 /// An enveloped object as JSON, with its apiVersion and kind.
@@ -121,7 +121,7 @@ fn a_watch_frame_is_a_bare_event_with_an_enveloped_object() {
 
 #[test]
 fn zero_values_follow_gos_rules() {
-    let schema = &catalog().kind("", "v1", "ConfigMap").unwrap().schema;
+    let schema = &struct_catalog().kind("", "v1", "ConfigMap").unwrap().schema;
     // metadata is no pointer: written, with its strings, its zero generation and its empty time.
     let meta = b"\x0a\x10\x0a\x00\x12\x00\x1a\x00\x22\x00\x2a\x00\x32\x00\x38\x00\x42\x00";
     assert_eq!(encode(&json!({}), schema).unwrap(), meta);
@@ -144,12 +144,12 @@ fn zeros_of_every_struct_read_like_absent_fields() {
 #[test]
 fn a_later_zero_overrides_an_earlier_value() {
     let name_twice = b"\x0a\x01a\x0a\x00";
-    assert_eq!(decode(name_twice, &catalog().object_meta()).unwrap(), json!({}));
+    assert_eq!(decode(name_twice, &struct_catalog().object_meta()).unwrap(), json!({}));
 }
 
 #[test]
 fn negative_numbers_take_ten_bytes() {
-    let schema = &catalog().kind("scheduling.k8s.io", "v1", "PriorityClass").unwrap().schema;
+    let schema = &struct_catalog().kind("scheduling.k8s.io", "v1", "PriorityClass").unwrap().schema;
     let bytes = encode(&json!({"value": -1}), schema).unwrap();
     let tail = [0x10, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01];
     assert!(bytes.windows(tail.len()).any(|w| w == tail));
@@ -158,7 +158,7 @@ fn negative_numbers_take_ten_bytes() {
 
 #[test]
 fn json_schemas_round_trip() {
-    let schema = &catalog().kind("apiextensions.k8s.io", "v1", "CustomResourceDefinition").unwrap().schema;
+    let schema = &struct_catalog().kind("apiextensions.k8s.io", "v1", "CustomResourceDefinition").unwrap().schema;
     let props = json!({"type": "object", "maximum": 1.5, "minLength": 0, "default": {"a": [1, null]}, "enum": ["a", 1],
         "properties": {"a": {"additionalProperties": true}, "b": {"additionalProperties": {"type": "string"}},
             "c": {"items": {"type": "string"}}, "d": {"items": [{"type": "string"}, {}]},
@@ -175,7 +175,7 @@ fn a_body_cut_anywhere_is_an_error_or_a_smaller_object_never_a_panic() {
     let pod = pod();
     for length in 0..pod.bytes.len() {
         if let Ok(unknown) = open(&pod.bytes[..length]) {
-            let schema = catalog().kind("", "v1", "Pod").unwrap().schema.clone();
+            let schema = struct_catalog().kind("", "v1", "Pod").unwrap().schema.clone();
             let _ = decode(unknown.raw, &schema);
         }
     }
@@ -187,7 +187,7 @@ fn a_body_cut_anywhere_is_an_error_or_a_smaller_object_never_a_panic() {
 fn every_changed_byte_is_survived() {
     let pod = pod();
     let raw = open(&pod.bytes).unwrap().raw.to_vec();
-    let schema = catalog().kind("", "v1", "Pod").unwrap().schema.clone();
+    let schema = struct_catalog().kind("", "v1", "Pod").unwrap().schema.clone();
     for at in (0..raw.len()).step_by(11) {
         for flip in [0x01, 0x07, 0x80, 0xff] {
             let mut changed = raw.clone();
@@ -202,7 +202,7 @@ fn every_changed_byte_is_survived() {
 #[test]
 fn depth_and_number_of_values_are_capped() {
     // JSONSchemaProps.not (28) inside itself.
-    let schema = catalog().definition(crate::types::JSON_SCHEMA_PROPS).unwrap();
+    let schema = struct_catalog().definition(crate::types::JSON_SCHEMA_PROPS).unwrap();
     let mut deep = Vec::new();
     for _ in 0..5000 {
         let mut outer = Vec::new();
@@ -211,12 +211,12 @@ fn depth_and_number_of_values_are_capped() {
     }
     assert_eq!(decode(&deep, &schema), Err(ProtobufError::Malformed("exceeded max depth")));
     let finalizers: Vec<u8> = b"\x72\x00".repeat(MAX_VALUES + 1);
-    assert_eq!(decode(&finalizers, &catalog().object_meta()), Err(ProtobufError::Malformed("object has too many values")));
+    assert_eq!(decode(&finalizers, &struct_catalog().object_meta()), Err(ProtobufError::Malformed("object has too many values")));
 }
 
 #[test]
 fn tables_and_custom_resources_have_no_protobuf() {
-    let table = &catalog().kind("meta.k8s.io", "v1", "Table").unwrap().schema;
+    let table = &struct_catalog().kind("meta.k8s.io", "v1", "Table").unwrap().schema;
     assert!(matches!(encode(&json!({}), table), Err(ProtobufError::NoMessage(_))));
     let custom = Schema::from(crate::types::Struct::new(vec![crate::types::Field::verbatim("a", Schema::Any)]));
     assert!(matches!(encode(&json!({}), &custom), Err(ProtobufError::NoMessage(_))));
@@ -224,7 +224,7 @@ fn tables_and_custom_resources_have_no_protobuf() {
 
 #[test]
 fn a_value_of_the_wrong_type_names_its_field() {
-    let schema = &catalog().kind("apps", "v1", "Deployment").unwrap().schema;
+    let schema = &struct_catalog().kind("apps", "v1", "Deployment").unwrap().schema;
     let error = encode(&json!({"spec": {"replicas": "3"}}), schema).unwrap_err();
     assert_eq!(error.to_string(), "spec.replicas: expected an integer, found a string");
 }

@@ -22,7 +22,7 @@ use super::envelope::{put_length, seal_with};
 use super::wire::field_len;
 use crate::scan::{Scanner, Text};
 use crate::types::{Choice, JSON_SCHEMA_PROPS, Scalar, Schema};
-use crate::{Wording, catalog};
+use crate::{Wording, struct_catalog};
 use plan::{Member, Plan};
 use rope::{Chain, Rope};
 
@@ -78,7 +78,7 @@ pub fn compare(json: &[u8], schema: &Schema) -> bool {
     let Some(message) = transcode(json, VERSION, schema) else { return false };
     assert!(Some(message.to_vec()) == through_tree(schema), "{}", json.escape_ascii());
     assert!(metadata.is_none() || metadata.as_ref().map(Message::to_vec) == transcode_valid_metadata(json, VERSION).as_ref().map(Message::to_vec));
-    assert!(metadata.is_none_or(|metadata| Some(metadata.to_vec()) == through_tree(catalog().partial_object())), "{}", json.escape_ascii());
+    assert!(metadata.is_none_or(|metadata| Some(metadata.to_vec()) == through_tree(struct_catalog().partial_object())), "{}", json.escape_ascii());
     true
 }
 
@@ -128,7 +128,7 @@ impl<'a> Transcoder<'a> {
     }
 
     fn partial_object(mut self, resource_version: &'a str) -> Option<Message<'a>> {
-        let content = self.metadata(METADATA, catalog().partial_object().child("metadata")?, resource_version)?;
+        let content = self.metadata(METADATA, struct_catalog().partial_object().child("metadata")?, resource_version)?;
         Some(Message { rope: self.rope, content })
     }
 
@@ -217,7 +217,7 @@ impl<'a> Transcoder<'a> {
     }
 
     fn choice(&mut self, choice: Choice, depth: usize) -> Option<Chain> {
-        let props = catalog().definition(JSON_SCHEMA_PROPS)?;
+        let props = struct_catalog().definition(JSON_SCHEMA_PROPS)?;
         match (choice, self.json.peek()?) {
             (Choice::SchemaOrBool, b'{') => {
                 let allows = self.rope.number(1, 1);

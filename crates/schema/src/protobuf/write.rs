@@ -203,7 +203,7 @@ fn put_json(number: u32, value: &Value, out: &mut Vec<u8>) -> Written {
 }
 
 fn put_choice(choice: Choice, value: &Value, out: &mut Vec<u8>, at: At<'_>) -> Written {
-    let props = crate::catalog().definition(types::JSON_SCHEMA_PROPS);
+    let props = crate::struct_catalog().definition(types::JSON_SCHEMA_PROPS);
     let props = props.ok_or(ProtobufError::Malformed("no JSONSchemaProps"))?;
     let props = &props;
     let text = &Schema::Scalar(Scalar::String);

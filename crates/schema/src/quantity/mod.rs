@@ -29,10 +29,8 @@ pub enum Format {
 /// The decimal exponent of a unit, as [`Quantity::round_up`] and [`Quantity::scaled_value`] take it.
 pub mod scale {
     pub const NANO: i32 = -9;
-    pub const MICRO: i32 = -6;
     pub const MILLI: i32 = -3;
     pub const UNIT: i32 = 0;
-    pub const KILO: i32 = 3;
 }
 
 /// An amount of a resource. `PartialEq` and `Ord` compare amounts, not texts: `1` equals `1000m`.

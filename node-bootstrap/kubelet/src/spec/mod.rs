@@ -142,7 +142,7 @@ pub(crate) fn containers(spec: &PodSpec) -> impl Iterator<Item = &Container> {
 /// The pod's QoS class. The API server chose it by the rules of the minor that it had then, so an upgrade moves no pod to another cgroup.
 pub fn qos(pod: &Pod) -> &str {
     let chosen = pod.status.as_ref().and_then(|status| status.qos_class.as_deref());
-    chosen.or_else(|| pod.spec.as_ref().map(qos_class)).unwrap_or("BestEffort")
+    chosen.or_else(|| pod.spec.as_ref().map(|spec| qos_class(spec, wheelhouse_schema::Minor::NEWEST))).unwrap_or("BestEffort")
 }
 
 /// `name_namespace(uid)`, as logs and messages name a pod.

@@ -195,12 +195,6 @@ impl Resource {
         }
     }
 
-    /// The version of the objects that the registry works on.
-    #[deprecated(note = "use `stored_api_version`, or `api_version` for a custom resource")]
-    pub fn working_api_version(&self) -> &str {
-        if self.is_custom() { &self.api_version } else { &self.stored_api_version }
-    }
-
     /// `ConfigMapList`
     pub fn list_kind(&self) -> String {
         self.list_kind.clone().unwrap_or_else(|| format!("{}List", self.info().kind))

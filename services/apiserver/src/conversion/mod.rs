@@ -289,10 +289,13 @@ mod tests {
             let schema = json!({"type": "object", "properties": {name: {"type": "string"}}});
             json!({"name": name, "served": true, "storage": name == "v1", "schema": {"openAPIV3Schema": schema}})
         });
-        let served = entries(&json!({
-            "spec": {"group": "example.com", "scope": "Cluster", "versions": versions},
-            "status": {"acceptedNames": {"plural": "things", "singular": "thing", "kind": "Thing"}},
-        }));
+        let served = entries(
+            wheelhouse_schema::Minor::UNRECORDED,
+            &json!({
+                "spec": {"group": "example.com", "scope": "Cluster", "versions": versions},
+                "status": {"acceptedNames": {"plural": "things", "singular": "thing", "kind": "Thing"}},
+            }),
+        );
         let mut random = Sampler::new(1).with_defects();
         for _ in 0..400 {
             let resource = Resource::custom(Minor::UNRECORDED, 0, 0, &served[random.below(2)]);

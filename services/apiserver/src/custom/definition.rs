@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
-use wheelhouse_kinds::apiextensions::customresource::entries_in;
+use wheelhouse_kinds::apiextensions::customresource::entries_with_schemas;
 use wheelhouse_kinds::apiextensions::names::Allowance;
 use wheelhouse_kinds::registry::Entry;
 use wheelhouse_mvcc::HeldValue;
@@ -101,7 +101,7 @@ impl Definition {
         let storage_index = cache.reserve_indexes(schemas.len());
         // Entries come in the order of their versions.
         let mut declared = spec.versions.iter().enumerate();
-        let versions = entries_in(minor, &json!({"spec": spec, "status": status}), &schemas, names).into_iter().filter_map(|entry| {
+        let versions = entries_with_schemas(minor, &json!({"spec": spec, "status": status}), &schemas, names).into_iter().filter_map(|entry| {
             let (at, version) = declared.find(|(_, version)| version.name == entry.version)?;
             Some(ServedVersion {
                 description: Description::shared(minor, &entry, &schemas[at], &digests[at], version.selectable_fields(), cache),

@@ -181,7 +181,7 @@ mod tests {
 
     use super::*;
 
-    static CATALOGUE: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::new(Registry::new(Profile::Tenant)));
+    static CATALOGUE: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED)));
 
     /// The sampler sets few fields of a large struct, so it would rarely reach a template's containers.
     fn dense(random: &mut Sampler, schema: &Schema, depth: usize) -> Value {

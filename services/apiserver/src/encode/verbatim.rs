@@ -194,7 +194,7 @@ mod tests {
             "spec": {"group": "example.com", "scope": "Cluster", "versions": versions},
             "status": {"acceptedNames": {"plural": "things", "singular": "thing", "kind": "Thing"}},
         });
-        Resource::custom(Minor::UNRECORDED, 0, 0, &entries_with_schemas(&definition, &schemas)[0])
+        Resource::custom(Minor::UNRECORDED, 0, 0, &entries_with_schemas(Minor::UNRECORDED, &definition, &schemas, &Default::default())[0])
     }
 
     fn draw_props(random: &mut Sampler, depth: usize) -> Value {

@@ -111,7 +111,7 @@ mod tests {
     /// Fails for a kind that computes or defaults a selectable string, which [`Literal`] would then have to know.
     #[test]
     fn no_selectable_value_of_a_built_in_kind_counts_as_absent() {
-        let catalogue = Catalogue::new(Registry::new(Profile::Tenant));
+        let catalogue = Catalogue::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED));
         let mut strings = 0;
         for resource in catalogue.resources().iter().filter(|resource| resource.is_stored() && resource.protobuf) {
             for depth in 1..=3 {

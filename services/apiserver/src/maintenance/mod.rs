@@ -36,7 +36,7 @@ pub async fn import(server: &ApiServer, catalogue: &Catalogue, method: &Method, 
         let object = crate::bootstrap::dual_stack_range(services, ranges.services, target.now);
         (resource.key("", DEFAULT_RANGE), stored::encode(&object))
     });
-    import::serve_after(server.cluster(), target, range, method, path, body).await.map(Reply::from)
+    import::serve(server.cluster(), target, range, method, path, body).await.map(Reply::from)
 }
 
 impl From<maintenance::Reply> for Reply {

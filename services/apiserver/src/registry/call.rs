@@ -107,6 +107,7 @@ impl<'a> Call<'a> {
         let user = Some(Requester { name, uid, groups, extra: Some(extra) });
         RequestContext {
             now: self.now,
+            minor: self.minor(),
             user,
             seed: self.seed,
             subresource: self.subresource(),

@@ -81,7 +81,8 @@ impl DeleteOptions {
     fn from_body(call: &Call<'_>) -> Answer<Value> {
         let encoding = media::body_encoding(call.headers)?;
         let body = if encoding == Encoding::Json { strip_type(call.body)? } else { call.body.clone() };
-        let schema = wheelhouse_schema::catalog().kind("", "v1", "DeleteOptions").map_or(wheelhouse_schema::Schema::Any, |kind| kind.schema.clone());
+        let schema =
+            wheelhouse_schema::struct_catalog().kind("", "v1", "DeleteOptions").map_or(wheelhouse_schema::Schema::Any, |kind| kind.schema.clone());
         let version = enveloped_version(call.body, encoding).unwrap_or_else(|| "v1".to_owned());
         let expected = decode::Expected { api_version: &version, kind: "DeleteOptions", schema: &schema, custom: false };
         let decoded = decode::body(&body, encoding, expected, FieldValidation::Ignore)?;

@@ -272,8 +272,8 @@ fn selector_text(selector: &Value) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use wheelhouse_objects::stored;
-    use wheelhouse_schema::catalog;
     use wheelhouse_schema::sample::Sampler;
+    use wheelhouse_schema::struct_catalog;
 
     use super::*;
 
@@ -282,7 +282,7 @@ mod tests {
         let kinds = [("apps", "Deployment"), ("apps", "ReplicaSet"), ("apps", "StatefulSet"), ("", "ReplicationController")];
         let mut compared = 0;
         for (seed, (group, kind)) in (0..800).zip(kinds.into_iter().cycle()) {
-            let value = stored::encode(&Sampler::new(seed).value(&catalog().kind(group, "v1", kind).unwrap().schema));
+            let value = stored::encode(&Sampler::new(seed).value(&struct_catalog().kind(group, "v1", kind).unwrap().schema));
             let Some(inputs) = inputs_of(Item { revision: 7, value: &value }) else { continue };
             assert_eq!(scale_of(&inputs), scale_of(&stored::decode(&value, "v1", kind, 7).unwrap()), "seed {seed}");
             compared += 1;

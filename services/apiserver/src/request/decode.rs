@@ -248,7 +248,7 @@ fn check_type(api_version: &str, kind: &str, expected: Expected<'_>) -> Answer<(
         Ok(parsed) => parsed,
         Err(error) => return Err(Status::bad_request(error.to_string()).into()),
     };
-    let is_known = |kind: &str| wheelhouse_schema::catalog().kind(&group_version.group, &group_version.version, kind).is_some();
+    let is_known = |kind: &str| wheelhouse_schema::struct_catalog().kind(&group_version.group, &group_version.version, kind).is_some();
     // The other version of one kind is understood and then refused for the path it was sent to.
     if sent_kind == expected.kind && is_known(sent_kind) {
         return Err(wrong_version(sent_version, expected).into());

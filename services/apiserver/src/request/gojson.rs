@@ -67,7 +67,7 @@ mod tests {
 
     #[test]
     fn metadata_keeps_the_structs_order() {
-        let schema = &wheelhouse_schema::catalog().kind("", "v1", "ConfigMap").unwrap().schema;
+        let schema = &wheelhouse_schema::struct_catalog().kind("", "v1", "ConfigMap").unwrap().schema;
         let object = json!({"metadata": {"labels": {"b": "<", "a": "1"}, "uid": "u", "name": "n"}, "data": {"k": "v"}, "bogus": 1});
         let expected = r#"{"bogus":1,"data":{"k":"v"},"metadata":{"name":"n","uid":"u","labels":{"a":"1","b":"\u003c"}}}"#;
         assert_eq!(sorted_at_the_top(&object, schema), expected);

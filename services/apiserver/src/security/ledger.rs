@@ -48,7 +48,6 @@ pub trait Ledger: HostRoutes {
 
 /// Who has sent a request, whomever it impersonates.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Author {
     /// The authenticated user.
     pub user: User,

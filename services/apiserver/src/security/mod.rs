@@ -235,7 +235,7 @@ impl Security {
 
     /// The user that the request acts as, if its headers name one. `attributes` carry the authenticated user.
     pub fn impersonate(&self, attributes: &Attributes<'_>, headers: &HeaderMap) -> Answer<Option<Impersonated>> {
-        impersonation::impersonate_in(|| minor_of(&self.store.snapshot()), headers, attributes, &|check| self.authorize(check))
+        impersonation::impersonate(|| minor_of(&self.store.snapshot()), headers, attributes, &|check| self.authorize(check))
     }
 
     /// [`Self::impersonate`] with metrics. A request that does not impersonate reads no clock.
@@ -251,7 +251,7 @@ impl Security {
             began = Some(std::time::Instant::now());
             minor_of(&self.store.snapshot())
         };
-        let outcome = impersonation::impersonate_in(minor, headers, attributes, &|check| {
+        let outcome = impersonation::impersonate(minor, headers, attributes, &|check| {
             let asked = std::time::Instant::now();
             let decision = self.authorize(check);
             metrics.impersonation_checked(check.verb, decision.allowed(), asked.elapsed());

@@ -22,7 +22,7 @@ const CLAIM_SOURCES: [&str; 2] = ["\"persistentVolumeClaim\"", "\"ephemeral\""];
 pub(super) fn decide(policy: &Policy, index: &View<PodsByNode>, store: &dyn Store, attributes: &Attributes<'_>) -> Decision {
     let lookups = SnapshotLookups(store.snapshot());
     let minor = minor_of(&lookups.0);
-    let without_pods = authorizer::authorize_in(minor, policy, Some(Nodes { graph: &NodeGraph::default(), lookups: &lookups }), attributes);
+    let without_pods = authorizer::authorize(minor, policy, Some(Nodes { graph: &NodeGraph::default(), lookups: &lookups }), attributes);
     let (Decision::NoOpinion { .. }, Target::Resource { namespace, name, .. }) = (&without_pods, &attributes.target) else { return without_pods };
     if name.is_empty() {
         return without_pods;
@@ -40,7 +40,7 @@ pub(super) fn decide(policy: &Policy, index: &View<PodsByNode>, store: &dyn Stor
         }
         let mut graph = NodeGraph::default();
         graph.upsert(pod_namespace, pod_name, &lookups::decode(pod)?);
-        Some(node::authorize_in(minor, Nodes { graph: &graph, lookups: &lookups }, attributes)).filter(Decision::allowed)
+        Some(node::authorize(minor, Nodes { graph: &graph, lookups: &lookups }, attributes)).filter(Decision::allowed)
     };
     pods.iter().find_map(|pod| granted_by(pod)).unwrap_or(without_pods)
 }

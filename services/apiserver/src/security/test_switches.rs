@@ -8,7 +8,6 @@ use wheelhouse_access::{Decision, User};
 
 /// Only `wheelhouse envtest` sets these. The default changes nothing.
 #[derive(Default)]
-#[non_exhaustive]
 pub struct TestSwitches {
     pub disabled_plugins: Vec<Plugin>,
     /// Bearer tokens and their users.

@@ -2,7 +2,7 @@
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, percent_encode};
 use serde_json::Value;
-use wheelhouse_schema::{FieldValidation, Schema, catalog, decode, json_type, untrusted};
+use wheelhouse_schema::{FieldValidation, Schema, decode, json_type, struct_catalog, untrusted};
 
 /// What Go's `net/url` escapes in a path.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
@@ -46,7 +46,7 @@ pub(super) fn read_review(body: &[u8], review: &Value) -> Result<Value, String> 
         from_yaml.as_bytes()
     };
     let group = review["apiVersion"].as_str().and_then(|version| version.split('/').next()).unwrap_or_default();
-    let kind = catalog().kind(group, "v1", review["kind"].as_str().unwrap_or_default());
+    let kind = struct_catalog().kind(group, "v1", review["kind"].as_str().unwrap_or_default());
     // Go fails the call over a field of the wrong type. Under the policy Ignore that would turn a
     // denial into an admission, so such a response is read without its schema.
     let answer = match kind.map(|kind| read(json, &kind.schema)) {

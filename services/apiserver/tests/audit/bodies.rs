@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use wheelhouse_schema::{catalog, protobuf};
+use wheelhouse_schema::{protobuf, struct_catalog};
 
 use super::*;
 
@@ -17,7 +17,7 @@ async fn with_bodies() -> Cluster {
 async fn bodies_are_json_in_any_encoding_and_lack_managed_fields() {
     let cluster = with_bodies().await;
     let jane = cluster.admin("jane");
-    let binary = protobuf::encode_object(&config_map("a", "1"), &catalog().kind("", "v1", "ConfigMap").unwrap().schema).unwrap();
+    let binary = protobuf::encode_object(&config_map("a", "1"), &struct_catalog().kind("", "v1", "ConfigMap").unwrap().schema).unwrap();
     let yaml = b"apiVersion: v1\nkind: ConfigMap\nmetadata: {name: b}\ndata: {key: '1'}\n".to_vec();
     for (content_type, body) in [(PROTOBUF, binary), ("application/yaml", yaml), (JSON, config_map("c", "1").to_string().into_bytes())] {
         let client = jane.with("accept", content_type);

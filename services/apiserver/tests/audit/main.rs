@@ -158,8 +158,13 @@ impl Cluster {
         let url = "https://kubernetes.default.svc";
         let issuer = Issuer { url: url.into(), audiences: vec![url.into()], signing, retired: Vec::new() };
         let security = Security::new(store.clone(), clock.clone(), Credentials::new(vec![authority.certificate_der().to_vec()], issuer));
-        let server =
-            ApiServer::with_clock(Config::default(), store.clone(), Shared::new(Catalogue::new(Registry::new(Profile::Tenant))), security, clock);
+        let server = ApiServer::with_clock(
+            Config::default(),
+            store.clone(),
+            Shared::new(Catalogue::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED))),
+            security,
+            clock,
+        );
         bootstrap::run(&server).await.unwrap();
         let log = Arc::new(Log { events: watch::Sender::new(Vec::new()), room: watch::Sender::new(Room::Free), operator_accesses: 0.into() });
         server.set_recorder(log.clone(), REPLICA);

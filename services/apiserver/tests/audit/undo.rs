@@ -66,11 +66,11 @@ impl Scene {
         let cluster = Cluster::start().await;
         let controllers = Controllers {
             store: cluster.store.clone(),
-            registry: Arc::new(Registry::new(Profile::Tenant)),
+            registry: Arc::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED)),
             client: wheelhouse_client::Client::new(Arc::new(InProcess(Arc::clone(&cluster.server)))),
             clock: Arc::new(PausedClock(SystemClock.now(), tokio::time::Instant::now())),
             effects: Arc::new(NoEffects),
-            reconcilers: catalog::all("ca"),
+            reconcilers: catalog::all(wheelhouse_schema::Minor::UNRECORDED, "ca"),
             consumers: Vec::new(),
         };
         tokio::spawn(controllers.prepare().1);

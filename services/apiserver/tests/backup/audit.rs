@@ -12,7 +12,12 @@ fn audited(cluster: &Cluster, sink: wheelhouse_apiserver::AuditSink) -> Harness 
     let issuer = Issuer { url: "https://kubernetes.default.svc".into(), audiences: Vec::new(), signing, retired: Vec::new() };
     let store = Arc::clone(&cluster.store);
     let security = Security::new(Arc::clone(&store), Arc::new(SystemClock), Credentials::new(Vec::new(), issuer)).with_audit(sink);
-    let server = ApiServer::new(Config::default(), Arc::clone(&store), Shared::new(Catalogue::new(Registry::new(Profile::Tenant))), security);
+    let server = ApiServer::new(
+        Config::default(),
+        Arc::clone(&store),
+        Shared::new(Catalogue::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED))),
+        security,
+    );
     server.set_past(cluster.history.clone());
     Harness { server, store }
 }

@@ -65,7 +65,12 @@ async fn frozen_cluster_answers_only_liveness_and_imports() {
 #[tokio::test]
 async fn store_that_is_still_empty_tells_clients_to_retry() {
     let loaded = Harness::start().await;
-    let api = Harness::replica(Arc::new(MemoryStore::default()), Limits::default(), Registry::new(Profile::Tenant), Arc::new(SystemClock));
+    let api = Harness::replica(
+        Arc::new(MemoryStore::default()),
+        Limits::default(),
+        Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED),
+        Arc::new(SystemClock),
+    );
     api.server.refuse_clients_while_empty();
     for path in ["/api/v1/pods", "/api/v1/pods?resourceVersion=0", "/api/v1/nodes/a", "/version"] {
         let refused = api.anonymous(path).await;

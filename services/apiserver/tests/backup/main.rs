@@ -97,13 +97,13 @@ impl Cluster {
         let history = Arc::new(History { store: Arc::clone(&api.store), recalls: Mutex::default(), delay: Mutex::default() });
         api.server.set_past(history.clone());
         let runs = |name: &str| names == ["*"] || names.contains(&name);
-        let mut reconcilers = catalog::all("ca");
+        let mut reconcilers = catalog::all(wheelhouse_schema::Minor::UNRECORDED, "ca");
         // Their first writes would race with tests that compare revisions.
         reconcilers.retain(|known| !["autoregister-controller", TrackingController::NAME].contains(&known.name()));
         reconcilers.push(Arc::new(TokenController { ca: "ca".into(), issuer: api.server.token_issuer() }));
         let controllers = Controllers {
             store: Arc::clone(&api.store),
-            registry: Arc::new(Registry::new(Profile::Tenant)),
+            registry: Arc::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED)),
             client: Client::new(Arc::new(InProcess(Arc::clone(&api.server)))),
             clock: Arc::new(SystemClock),
             effects: Arc::new(NoEffects),

@@ -108,7 +108,7 @@ fn run_controller(h: &Harness, name: &str, ca: &str) -> impl Sized + use<> {
         client: Client::new(Arc::new(InProcess(h.server.clone()))),
         clock: Arc::new(SystemClock),
         effects: Arc::new(NoEffects),
-        reconcilers: catalog::all_of(minor(37), ca).into_iter().filter(|known| known.name() == name).collect(),
+        reconcilers: catalog::all(minor(37), ca).into_iter().filter(|known| known.name() == name).collect(),
         consumers: Vec::new(),
     };
     assert_eq!(controllers.reconcilers.len(), 1, "{name}");

@@ -16,7 +16,12 @@ async fn cluster() -> (Harness, Value) {
     let signing = SigningKey::from_pem(key.to_pem().as_bytes()).unwrap();
     let issuer = Issuer { url: "https://kubernetes.default.svc".into(), audiences: vec!["api".into()], signing, retired: Vec::new() };
     let security = Security::new(store.clone(), Arc::new(SystemClock), Credentials::new(Vec::new(), issuer)).with_node_restriction();
-    let server = ApiServer::new(Config::default(), store.clone(), Shared::new(Catalogue::new(Registry::new(Profile::Tenant))), security);
+    let server = ApiServer::new(
+        Config::default(),
+        store.clone(),
+        Shared::new(Catalogue::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED))),
+        security,
+    );
     version::found(&server, minor(37)).await.unwrap();
     bootstrap::run(&server).await.unwrap();
     let h = Harness { server, store };

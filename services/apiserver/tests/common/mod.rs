@@ -70,7 +70,7 @@ impl Harness {
 
     /// The same on another clock.
     pub async fn at(minor: Minor, clock: Arc<dyn Clock>) -> Self {
-        let h = Self::replica(Arc::new(MemoryStore::default()), Limits::default(), Registry::new(Profile::Tenant), clock);
+        let h = Self::replica(Arc::new(MemoryStore::default()), Limits::default(), Registry::of(Profile::Tenant, Minor::UNRECORDED), clock);
         version::found(&h.server, minor).await.unwrap();
         bootstrap::run(&h.server).await.unwrap();
         h
@@ -83,7 +83,7 @@ impl Harness {
     }
 
     pub async fn with_limits(limits: Limits) -> Self {
-        Self::with(limits, Registry::new(Profile::Tenant)).await
+        Self::with(limits, Registry::of(Profile::Tenant, Minor::UNRECORDED)).await
     }
 
     pub async fn with(limits: Limits, registry: Registry) -> Self {

@@ -56,10 +56,7 @@ impl Cluster {
             client: Client::new(Arc::new(InProcess(api.server.clone()))).extension(Fence { term }),
             clock: Arc::new(SystemClock),
             effects: Arc::new(NoEffects),
-            reconcilers: catalog::all_of(minor, "")
-                .into_iter()
-                .filter(|known| known.is_part_of_the_server() || names.contains(&known.name()))
-                .collect(),
+            reconcilers: catalog::all(minor, "").into_iter().filter(|known| known.is_part_of_the_server() || names.contains(&known.name())).collect(),
             consumers: Vec::new(),
         };
         controllers.reconcilers.push(Arc::new(wheelhouse_apiserver::bootstrap::FlowDefaultsController));

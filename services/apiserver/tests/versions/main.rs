@@ -106,7 +106,7 @@ struct Follower {
 impl Follower {
     fn of(leader: &Harness) -> (Harness, Arc<Self>) {
         let store = Arc::new(Self { leader: Arc::clone(&leader.store), behind: Mutex::new(None), is_unloaded: AtomicBool::new(false) });
-        (Harness::replica(store.clone(), Limits::default(), Registry::new(Profile::Tenant), Arc::new(SystemClock)), store)
+        (Harness::replica(store.clone(), Limits::default(), Registry::of(Profile::Tenant, Minor::UNRECORDED), Arc::new(SystemClock)), store)
     }
 
     fn fall_behind(&self) {

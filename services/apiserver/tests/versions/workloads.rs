@@ -19,7 +19,7 @@ async fn reconcile(h: &Harness, minor: Minor) {
         client: Client::new(Arc::new(InProcess(Arc::clone(&h.server)))),
         clock: Arc::new(SystemClock),
         effects: Arc::new(NoEffects),
-        reconcilers: catalog::all_of(minor, "").into_iter().filter(|known| names.contains(&known.name())).collect(),
+        reconcilers: catalog::all(minor, "").into_iter().filter(|known| names.contains(&known.name())).collect(),
         consumers: Vec::new(),
     };
     let running = tokio::spawn(controllers.prepare().1);

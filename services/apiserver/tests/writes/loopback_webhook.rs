@@ -28,7 +28,7 @@ async fn concurrent_calls_share_one_connection_of_http2() {
     let security = Security::new(store.clone(), Arc::new(SystemClock), Credentials::new(Vec::new(), server.token_issuer()));
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let filter = Filter::from_flags(&[], &[listener.local_addr().unwrap().to_string()]).unwrap();
-    let shared = Shared::with_egress(Catalogue::new(Registry::new(Profile::Tenant)), Egress::new(filter));
+    let shared = Shared::with_egress(Catalogue::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED)), Egress::new(filter));
     let h = Harness { server: ApiServer::new(Config::default(), store.clone(), shared, security), store };
 
     let (authority, validity) = (crate::certificates::authority(), Validity::lasting(SystemClock.now(), SERVING_LIFE));

@@ -9,7 +9,7 @@ use hyper_util::rt::{TokioExecutor, TokioIo};
 use serde_json::{Value, json};
 use wheelhouse_apiserver::body::Body;
 use wheelhouse_apiserver::{ConnectionInfo, Limits, Origin, serve_connection};
-use wheelhouse_schema::{catalog, protobuf};
+use wheelhouse_schema::{protobuf, struct_catalog};
 
 use crate::common::{Harness, Options};
 
@@ -60,7 +60,7 @@ async fn read(harness: &Harness, path: &str, accept: &str) -> Vec<u8> {
 #[tokio::test]
 async fn lists_in_pieces_have_the_same_items_in_every_encoding() {
     let harness = cluster().await;
-    let schema = &catalog().kind("", "v1", "ConfigMapList").unwrap().schema;
+    let schema = &struct_catalog().kind("", "v1", "ConfigMapList").unwrap().schema;
     let names = |list: &Value| list["items"].as_array().into_iter().flatten().map(|item| item["metadata"]["name"].clone()).collect::<Vec<_>>();
     for (query, count) in [("", 40), ("?limit=25", 25), ("?labelSelector=even%3Dtrue", 20), ("?labelSelector=absent", 0)] {
         let path = format!("{MAPS}{query}");
@@ -85,7 +85,7 @@ async fn lists_in_pieces_have_the_same_items_in_every_encoding() {
 #[tokio::test]
 async fn repeated_protobuf_lists_follow_writes_and_equal_the_encoded_json_list() {
     let harness = cluster().await;
-    let schema = &catalog().kind("", "v1", "ConfigMapList").unwrap().schema;
+    let schema = &struct_catalog().kind("", "v1", "ConfigMapList").unwrap().schema;
     let metadata_only = format!("{PROTOBUF};as=PartialObjectMetadataList;v=v1;g=meta.k8s.io");
     for round in 0..4 {
         for query in ["", "?limit=25", "?labelSelector=even%3Dtrue"] {

@@ -3,7 +3,7 @@
 use http_body_util::BodyExt;
 use wheelhouse_apiserver::stored;
 use wheelhouse_mvcc::{Command, Txn};
-use wheelhouse_schema::{FieldValidation, catalog, decode, protobuf};
+use wheelhouse_schema::{FieldValidation, decode, protobuf, struct_catalog};
 
 use super::*;
 
@@ -29,7 +29,7 @@ async fn lists_decode_in_every_encoding() {
     store_bad_pod(&h).await;
     store(&h, "core/pods/default/b", "not JSON".into()).await;
     h.post(PODS, &pod("c", "1Mi")).await.expect(201);
-    let schema = &catalog().kind("", "v1", "PodList").unwrap().schema;
+    let schema = &struct_catalog().kind("", "v1", "PodList").unwrap().schema;
     for path in ["/api/v1/pods", "/api/v1/pods?limit=5"] {
         let list = async |accept: &str| h.call("GET", path, Options { accept, ..Options::default() }).await;
         let from_json = decode(&list(JSON).await.text, schema, FieldValidation::Strict).unwrap().value;

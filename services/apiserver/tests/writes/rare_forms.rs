@@ -2,7 +2,7 @@
 
 use http_body_util::BodyExt;
 use serde_json::json;
-use wheelhouse_schema::{catalog, protobuf};
+use wheelhouse_schema::{protobuf, struct_catalog};
 
 use super::{Harness, JSON, JSON_PATCH, MAPS, Options, STRATEGIC, THINGS, YAML, manifest, named, thing_version, thing_with};
 
@@ -81,7 +81,7 @@ async fn only_the_metadata_of_a_custom_resource_is_served_in_protobuf() {
     let mut sealed = Vec::new();
     for (name, kind, pointer) in [("", "PartialObjectMetadataList", "/items/0/metadata/name"), ("/a", "PartialObjectMetadata", "/metadata/name")] {
         sealed = h.call("GET", &format!("{THINGS}{name}"), Options { accept: &accept(kind), ..Options::default() }).await.text;
-        let schema = &catalog().kind("meta.k8s.io", "v1", kind).unwrap().schema;
+        let schema = &struct_catalog().kind("meta.k8s.io", "v1", kind).unwrap().schema;
         assert_eq!(protobuf::decode(protobuf::open(&sealed).unwrap().raw, schema).unwrap().pointer(pointer), Some(&json!("a")));
     }
     let watch = h.send("GET", &format!("{THINGS}?watch=true"), Options { accept: &accept("PartialObjectMetadata"), ..Options::default() }).await;

@@ -83,7 +83,7 @@ impl Store for Faulty {
 
 async fn start() -> (Harness, Arc<Faulty>) {
     let store = Arc::new(Faulty::default());
-    (Harness::over(store.clone(), Limits::default(), Registry::new(Profile::Tenant)).await, store)
+    (Harness::over(store.clone(), Limits::default(), Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED)).await, store)
 }
 
 #[tokio::test]
@@ -131,7 +131,7 @@ async fn an_outcome_that_stays_unknown_is_a_timeout_without_retry_after() {
 #[tokio::test]
 async fn a_pod_is_deleted_although_a_full_disk_refuses_its_deletion_timestamp() {
     let store = Arc::new(Faulty::default());
-    let h = Harness::over(store.clone(), Limits::default(), Registry::new(Profile::Tenant)).await;
+    let h = Harness::over(store.clone(), Limits::default(), Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED)).await;
     h.post(&format!("{CORE}/serviceaccounts"), &named("default")).await;
     h.post(PODS, &pod("a", "1Mi")).await.expect(201);
     // Refused: the update with and without a receipt, and the delete with one.
@@ -143,7 +143,7 @@ async fn a_pod_is_deleted_although_a_full_disk_refuses_its_deletion_timestamp() 
 #[tokio::test]
 async fn a_write_that_looks_like_a_no_op_to_a_lagging_replica_takes_effect() {
     let store = Arc::new(Faulty::default());
-    let h = Harness::over(store.clone(), Limits::default(), Registry::new(Profile::Tenant)).await;
+    let h = Harness::over(store.clone(), Limits::default(), Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED)).await;
     let body = manifest("ConfigMap", "data: {k: one}");
     let created = h.apply(MAP, &body).await.expect(201);
 

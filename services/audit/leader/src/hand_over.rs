@@ -32,7 +32,6 @@ const STOP_GRACE: Duration = Duration::from_secs(2);
 
 /// Why a replica no longer runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Departure {
     /// Its spool is complete, so the log needs no Gap.
     Removed,

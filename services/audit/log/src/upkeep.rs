@@ -17,7 +17,6 @@ const AT_ONCE: usize = 8;
 
 /// A log after its retention was applied.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Kept {
     /// Without the segments that a merged object has replaced.
     pub bytes: u64,

@@ -54,7 +54,6 @@ pub struct FirstHost<'a> {
 }
 
 /// What the first host is created with.
-#[non_exhaustive]
 pub struct Prepared {
     /// With that host as its only member.
     pub system: Cluster,

@@ -16,7 +16,7 @@ use wheelhouse_apiserver::frozen::is_frozen;
 use wheelhouse_base::{ClusterId, Moment, Point, Revision};
 use wheelhouse_fleet::cluster::NO_ARCHIVE;
 use wheelhouse_fleet::cluster::archiving::ReplicaReport;
-use wheelhouse_kinds::fleet::cluster::backup::{Origin, Restore, RestorePhase, RestoreStatus, UNDELETED_ANNOTATION};
+use wheelhouse_kinds::fleet::cluster::backup::{Origin, Restore, RestorePhase, RestoreStatus};
 use wheelhouse_kinds::fleet::control_plane_replica::ReplicaSpec;
 use wheelhouse_kinds::fleet::node_group::{FIELD_MANAGER, NODE_LABEL};
 use wheelhouse_kinds::fleet::{ControlPlaneReplica, GROUP, SYSTEM_NAMESPACE};
@@ -264,7 +264,7 @@ async fn only_an_undelete_leaves_out_the_nodes_of_groups() {
         let cluster = Cluster::recovered(&world, &old);
         let spec = cluster.orders.borrow().clone();
         let name = ControlPlaneReplica::object_name(&spec.cluster_id, spec.replica_id);
-        let metadata = json!({"name": name, "namespace": SYSTEM_NAMESPACE, "annotations": {UNDELETED_ANNOTATION: undeleted_with}});
+        let metadata = json!({"name": name, "namespace": SYSTEM_NAMESPACE, "annotations": {wheelhouse_kinds::fleet::annotations::UNDELETED.key: undeleted_with}});
         world.system.put(&format!("{GROUP}/controlplanereplicas/{SYSTEM_NAMESPACE}/{name}"), &json!({"metadata": metadata, "spec": spec})).await;
         assert_eq!(cluster.lead().await.phase, RestorePhase::Succeeded);
         let state = cluster.group.store.snapshot();

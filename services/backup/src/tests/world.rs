@@ -138,7 +138,8 @@ impl MemoryGroup {
         let issuer = Issuer { url: "https://kubernetes.default.svc".into(), audiences: Vec::new(), signing, retired: Vec::new() };
         let credentials = Credentials::new(certificates_from_pem(&self.bundle.trusted_client_cas()), issuer);
         let security = Security::new(self.store.clone(), Arc::clone(&self.clock), credentials);
-        let registry = if self.bundle.cluster.is_system() { system_registry() } else { Registry::new(Profile::Tenant) };
+        let registry =
+            if self.bundle.cluster.is_system() { system_registry() } else { Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED) };
         ApiServer::new(Config::default(), self.store.clone(), Shared::new(Catalogue::new(registry)), security)
     }
 }

@@ -35,7 +35,6 @@ const EXPIRY_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// What a leader reports while the cluster has the setting `volumeBackups`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Health {
     Copied,
     /// No volume has a problem, and this many wait for their first copy.

@@ -118,7 +118,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_feed_that_starts_from_a_stale_standby_reports_what_a_cold_one_does() {
-        let (store, registry) = (Arc::new(MemoryStore::new(State::new())), Arc::new(Registry::new(Profile::Tenant)));
+        let (store, registry) =
+            (Arc::new(MemoryStore::new(State::new())), Arc::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED)));
         let (mut standby, mirror) = (Standby::default(), Mirror::default());
         for step in 0..300_u64 {
             let draw = wheelhouse_base::fnv::hash64(step.to_string().bytes().chain(*b"seed")) >> 16;

@@ -46,7 +46,6 @@ pub struct Found {
 
 /// Which service's identity a machine carries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Mark {
     Ours,
     /// A release before 0.4.0 launched it, for this service or another.

@@ -24,9 +24,6 @@ use super::{Subject, restores};
 use crate::names::{SERVICE_SETTINGS, SETTINGS_KEY};
 use crate::service_settings;
 
-pub const SKIP_ANNOTATION: &str = annotations::SKIP_ARCHIVE.key;
-pub const UPLOAD_AGAIN_ANNOTATION: &str = annotations::ARCHIVE_AGAIN.key;
-
 /// The reasons of a false condition.
 pub const FAILURES: [&str; 3] = [reason::BEHIND, INCOMPLETE, MISSING];
 

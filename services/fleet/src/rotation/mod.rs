@@ -35,9 +35,6 @@ const PENDING_LABEL: &str = "fleet.wheelhouse.dev/key-rotation";
 const REQUEST: Annotation<Request> = annotations::KEY_REQUEST.of();
 const STATUS: Annotation<Status> = annotations::KEY_STATUS.of();
 
-pub const ORDERED_ANNOTATION: &str = annotations::KEYS_ORDERED.key;
-pub const APPLIED_ANNOTATION: &str = annotations::KEYS_APPLIED.key;
-
 /// What an operator asks for. A new request replaces one that has not been handled.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Request {

@@ -31,7 +31,6 @@ pub const SECRET: &str = "operator-key-rotation";
 const HANDOVER_KEY: &str = "handover";
 
 const ORDER: Annotation<Order> = OPERATOR_KEY_ORDERED.of();
-pub const APPLIED_ANNOTATION: &str = OPERATOR_KEY_APPLIED.key;
 
 /// Tells a host which two keys it accepts, and with which of them it encrypts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

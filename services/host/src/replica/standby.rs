@@ -93,7 +93,7 @@ mod tests {
                 if is_compacted {
                     state.apply(&Command::Compact { revision: state.snapshot().revision() }, 1);
                 }
-                prepared.refresh(&state.snapshot(), Arc::new(Registry::new(Profile::Tenant)));
+                prepared.refresh(&state.snapshot(), Arc::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED)));
             }
             let engine = prepared.engine.as_mut().unwrap();
             let step = engine.step(SystemClock.now());

@@ -71,9 +71,9 @@ impl Cluster {
     fn start() -> Self {
         let server = Arc::new(Server::default());
         let clock = Arc::new(ManualClock::at(Timestamp::from_secs(1_000)));
-        let scheduler = Scheduler::new(Client::new(server.clone()), clock.clone(), SchedulerMetrics::new(Metrics::default()), "h");
+        let scheduler = Scheduler::new(Client::new(server.clone()), clock.clone(), SchedulerMetrics::new(Metrics::default()), "h", None);
         let views = watch::Sender::new(Arc::new(View::default()));
-        tokio::spawn(scheduler.clone().run(views.subscribe()));
+        tokio::spawn(scheduler.clone().run(views.subscribe(), None));
         Self { server, scheduler, clock, views, view: View::default() }
     }
 
@@ -209,8 +209,8 @@ async fn a_scheduler_from_a_standby_decides_only_after_the_first_list() {
     let mut engine = Engine::new(1);
     cluster.scheduler.inbox.lock().iter().for_each(|change| engine.apply(change, cluster.clock.now()));
     let (client, metrics) = (Client::new(cluster.server.clone()), SchedulerMetrics::new(Metrics::default()));
-    let scheduler = Scheduler::with_standby(client, cluster.clock.clone(), metrics, "h", Some(engine));
-    let mut running = Box::pin(scheduler.clone().run(cluster.views.subscribe()));
+    let scheduler = Scheduler::new(client, cluster.clock.clone(), metrics, "h", Some(engine));
+    let mut running = Box::pin(scheduler.clone().run(cluster.views.subscribe(), None));
     assert!(futures::poll!(&mut running).is_pending());
     let deletion = cluster.view.apply(ObjectRef { resource: ResourceName::new("", "pods"), key: Key::new("a", "deleted") }, None);
     scheduler.changed(&cluster.view, &[deletion]);

@@ -19,7 +19,6 @@ const SECOND: Bytes = Bytes::from_static(b"second\n");
 
 /// Something that a bucket may lack.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Feature {
     ConditionalCreate,
     Listing,

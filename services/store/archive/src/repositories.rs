@@ -37,7 +37,6 @@ pub struct Repository {
 
 /// What a listing says about a repository.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct RepositoryListing {
     pub volume: String,
     pub created: i64,

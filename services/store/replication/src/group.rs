@@ -23,7 +23,7 @@ use crate::agenda::Agenda;
 use crate::batcher::{self, Batcher, PushError, Queue};
 use crate::election;
 use crate::encode;
-use crate::forward::{self, Forwarder};
+use crate::forward::Forwarder;
 use crate::hold::Hold;
 use crate::lag::Lag;
 use crate::lateness::Lateness;

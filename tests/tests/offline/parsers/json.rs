@@ -4,7 +4,7 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 use wheelhouse_meta::patch::{PatchError, merge_patch};
-use wheelhouse_schema::{FieldValidation, catalog, decode, json_syntax_error, untrusted};
+use wheelhouse_schema::{FieldValidation, decode, json_syntax_error, struct_catalog, untrusted};
 
 use crate::parsers::inputs::{damage, documents, seeded};
 
@@ -26,7 +26,7 @@ pub fn check_syntax(text: &str) -> Result<(), TestCaseError> {
 
 /// The body is refused as a Pod, or decodes to a fixed point.
 pub fn check_pod(body: &[u8]) -> Result<(), TestCaseError> {
-    let pod = &catalog().kind("", "v1", "Pod").unwrap().schema;
+    let pod = &struct_catalog().kind("", "v1", "Pod").unwrap().schema;
     if let Ok(decoded) = decode(body, pod, FieldValidation::Warn) {
         let again = decode(decoded.value.to_string().as_bytes(), pod, FieldValidation::Warn).unwrap();
         prop_assert_eq!((again.value, again.problems), (decoded.value, Vec::new()));

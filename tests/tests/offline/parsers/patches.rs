@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use proptest::sample::{Index, select};
 use serde_json::{Value, json};
 use wheelhouse_meta::patch::{PatchError, check_convertible, json_patch, merge_patch, strategic_merge_patch};
-use wheelhouse_schema::{Schema, catalog};
+use wheelhouse_schema::{Schema, struct_catalog};
 
 use crate::parsers::inputs::{damage, documents, seeded, soup};
 
@@ -36,7 +36,7 @@ fn patched(target: &Value, operations: &Value) -> Result<Value, PatchError> {
 }
 
 pub fn pod_schema() -> &'static Schema {
-    &catalog().kind("", "v1", "Pod").unwrap().schema
+    &struct_catalog().kind("", "v1", "Pod").unwrap().schema
 }
 
 fn strategic(target: &Value, patch: &str) -> Result<Value, PatchError> {

@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use proptest::sample::{Index, select};
 use serde_json::{Value, json};
 use wheelhouse_schema::protobuf::{ProtobufError, decode, encode, open, seal};
-use wheelhouse_schema::{Kind, MAX_DEPTH, Scalar, Schema, catalog, normalise};
+use wheelhouse_schema::{Kind, MAX_DEPTH, Scalar, Schema, normalise, struct_catalog};
 
 use crate::parsers::inputs::{damage, seeded};
 
@@ -62,7 +62,7 @@ fn examples(scalar: Scalar) -> Value {
 /// An object in canonical form, of any kind that has a protobuf message.
 pub fn objects() -> impl Strategy<Value = (&'static Kind, Value)> {
     let kinds: Vec<&Kind> =
-        catalog().kinds().iter().filter(|kind| encode(&json!({}), &kind.schema).is_ok() && !kind.kind.ends_with("List")).collect();
+        struct_catalog().kinds().iter().filter(|kind| encode(&json!({}), &kind.schema).is_ok() && !kind.kind.ends_with("List")).collect();
     (select(kinds), vec(any::<u8>(), 20..120)).prop_map(|(kind, choices)| {
         let mut object = Builder(choices.into_iter()).value(&kind.schema, 0);
         normalise(&mut object, &kind.schema);
@@ -125,13 +125,13 @@ proptest! {
     #[test]
     fn a_claimed_length_without_its_bytes_is_refused(number in 1..30_u64, length in any::<u64>(), shift in 0..60_u32) {
         let message = [varint(number << 3 | 2), varint((length >> shift).max(4)), vec![0; 3]].concat();
-        prop_assert!(decode(&message, &catalog().object_meta()).is_err());
+        prop_assert!(decode(&message, &struct_catalog().object_meta()).is_err());
     }
 
     #[test]
     fn nesting_is_refused_beyond_the_limit(depth in 1..2 * MAX_DEPTH) {
         const NOT: u64 = 28;
-        let schema = catalog().definition("io.k8s.apiextensions-apiserver.pkg.apis.apiextensions.v1.JSONSchemaProps").unwrap();
+        let schema = struct_catalog().definition("io.k8s.apiextensions-apiserver.pkg.apis.apiextensions.v1.JSONSchemaProps").unwrap();
         let message = (1..depth).fold(Vec::new(), |inner, _| field(NOT, &inner));
         prop_assert_eq!(decode(&message, &schema).err(), (depth > MAX_DEPTH).then_some(ProtobufError::Malformed("exceeded max depth")));
     }

@@ -122,6 +122,6 @@ impl Invocation<'_> {
 fn schema(request: &Request<'_>, object: &Value) -> Schema {
     let Target::Resource { group, version, .. } = request.attributes.target else { return Schema::Any };
     let (group, version) = text(object, "apiVersion").split_once('/').unwrap_or((group, version));
-    let kind = wheelhouse_schema::catalog().kind(group, version, text(object, "kind"));
+    let kind = wheelhouse_schema::catalog_of(request.server.minor()).kind(group, version, text(object, "kind"));
     kind.map_or(Schema::Any, |kind| kind.schema.clone())
 }

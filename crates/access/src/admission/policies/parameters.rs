@@ -29,7 +29,7 @@ pub(super) fn source<'p>(policy: &'p Value, request: &Request<'_>, lookups: &dyn
     // Stored objects show that a kind exists even if the server does not serve it yet.
     let by_convention = || {
         let stored = lookups.list(group, &plural(kind), "");
-        let is_built_in = wheelhouse_schema::catalog().kind(group, version, kind).is_some();
+        let is_built_in = wheelhouse_schema::catalog_of(request.server.minor()).kind(group, version, kind).is_some();
         let namespaced = stored.first().map(|object| object["metadata"]["namespace"].is_string()).or(is_built_in.then_some(true))?;
         Some((plural(kind), namespaced))
     };

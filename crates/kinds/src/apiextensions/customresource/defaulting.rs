@@ -4,7 +4,7 @@
 
 use serde_json::{Map, Number, Value};
 use wheelhouse_base::limits::MAX_VALUE_BYTES;
-use wheelhouse_schema::catalog;
+use wheelhouse_schema::struct_catalog;
 
 use super::extensions::is_collection;
 
@@ -87,7 +87,7 @@ impl Defaults {
             && let Some(metadata) = field.as_object_mut()
         {
             // Only here may a definition's defaults have unknown fields.
-            let known = catalog().object_meta();
+            let known = struct_catalog().object_meta();
             metadata.retain(|name, _| known.child(name).is_some());
         }
         !field.is_null() || below.own_bytes.is_some() || !props.is_object() || props["nullable"] == true

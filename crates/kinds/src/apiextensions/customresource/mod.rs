@@ -103,24 +103,16 @@ impl Versions {
 }
 
 /// The entries of an accepted definition, one for each served version; empty for one that cannot be served. `definition` is the whole object.
-pub fn entries(definition: &Value) -> Vec<Entry> {
+pub fn entries(minor: Minor, definition: &Value) -> Vec<Entry> {
     let versions = definition["spec"]["versions"].as_array().into_iter().flatten();
     let schemas: Vec<_> = versions.map(|version| Arc::new(VersionSchema::new(&version["schema"]["openAPIV3Schema"].to_string()))).collect();
-    entries_with_schemas(definition, &schemas)
+    entries_with_schemas(minor, definition, &schemas, &Allowance::default())
 }
 
 /// Like [`entries`], with one schema for each of `spec.versions`; `definition` need not contain them. Compiles nothing.
-pub fn entries_with_schemas(definition: &Value, schemas: &[Arc<VersionSchema>]) -> Vec<Entry> {
-    entries_within(definition, schemas, &Allowance::default())
-}
-
-/// Like [`entries_with_schemas`], for a cluster: a version whose names do not fit its `allowance` is left out.
-pub fn entries_within(definition: &Value, schemas: &[Arc<VersionSchema>], allowance: &Allowance) -> Vec<Entry> {
-    entries_in(Minor::UNRECORDED, definition, schemas, allowance)
-}
-
-/// Like [`entries_within`], for a cluster of `minor`, whose built-in resources hide the definition's.
-pub fn entries_in(minor: Minor, definition: &Value, schemas: &[Arc<VersionSchema>], allowance: &Allowance) -> Vec<Entry> {
+///
+/// A version is left out if a built-in resource of `minor` hides it, or its names do not fit the cluster's `allowance`.
+pub fn entries_with_schemas(minor: Minor, definition: &Value, schemas: &[Arc<VersionSchema>], allowance: &Allowance) -> Vec<Entry> {
     let spec = &definition["spec"];
     let versions: Vec<&Value> = spec["versions"].as_array().into_iter().flatten().collect();
     let Some(storage) = versions.iter().find(|v| v["storage"] == true).and_then(|v| v["name"].as_str()) else { return Vec::new() };
@@ -141,7 +133,7 @@ fn entry(
     let keep = |name: &str| allowance.keep(name);
     let (group, name) = (keep(definition["spec"]["group"].as_str()?)?, keep(version["name"].as_str()?)?);
     let kind = Arc::new(CustomResource::read(minor, definition, version, schema, storage, shared, allowance)?);
-    if super::builtin::hides_in(minor, group, name, kind.info.plural) {
+    if super::builtin::hides(minor, group, name, kind.info.plural) {
         return None;
     }
     // It only says that another version is the stored one: objects are converted where they leave and enter the store.
@@ -461,7 +453,7 @@ mod tests {
 
     #[test]
     fn versions_prune_and_default_by_their_own_schema() {
-        let entries = entries(&definition());
+        let entries = entries(Minor::UNRECORDED, &definition());
         assert_eq!(entries.iter().map(|e| (e.version, e.other_version().is_some())).collect::<Vec<_>>(), [("v1", true), ("v2", false)]);
         let (v1, v2) = (entries[0].kind().unwrap(), entries[1].kind().unwrap());
         assert_eq!(v1.deprecation(), Some("k.example.com/v1 Thing is deprecated; use k.example.com/v2 Thing"));

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use serde_json::Value;
-use wheelhouse_schema::{Field, List, ListKind, Name, Scalar, Schema, Struct, catalog};
+use wheelhouse_schema::{Field, List, ListKind, Name, Scalar, Schema, Struct, struct_catalog};
 
 /// The schema of a whole object: type header and metadata stand beside what the definition says.
 pub fn of_object(props: &Value) -> Schema {
@@ -15,7 +15,7 @@ fn resource_fields(props: &Value) -> Vec<Field> {
     let mut fields = vec![
         Field::verbatim("apiVersion", Schema::Scalar(Scalar::String)),
         Field::verbatim("kind", Schema::Scalar(Scalar::String)),
-        Field::verbatim("metadata", catalog().object_meta()),
+        Field::verbatim("metadata", struct_catalog().object_meta()),
     ];
     let own = properties(props).into_iter().filter(|f| !matches!(f.name.as_ref(), "apiVersion" | "kind" | "metadata"));
     fields.extend(own);

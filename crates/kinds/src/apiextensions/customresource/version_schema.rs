@@ -103,7 +103,7 @@ impl VersionSchema {
 
     pub(super) fn rules(&self) -> &Rules {
         // Errors in rules were reported when the definition was written.
-        self.compiled().0.rules.get_or_init(|| rules::compile(self.props(), &Path::new("schema"), &mut ErrorList::new()))
+        self.compiled().0.rules.get_or_init(|| rules::compile_unchecked(self.props(), &Path::new("schema")))
     }
 
     /// Also returns the [tree](Self::tree), if this call needed it.

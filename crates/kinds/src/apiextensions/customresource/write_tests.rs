@@ -18,7 +18,7 @@ fn kind_in(minor: Minor, props: Value) -> Arc<dyn Kind> {
     let names = json!({"plural": "things", "singular": "thing", "kind": "Thing"});
     let definition = json!({"spec": {"group": "example.com", "versions": [version]}, "status": {"acceptedNames": names}});
     let schema = Arc::new(VersionSchema::new(&definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"].to_string()));
-    Arc::clone(entries_in(minor, &definition, &[schema], &Allowance::default())[0].kind().unwrap())
+    Arc::clone(entries_with_schemas(minor, &definition, &[schema], &Allowance::default())[0].kind().unwrap())
 }
 
 /// The stored `spec`, or the errors.

@@ -56,7 +56,7 @@ fn validate(mut default: Value, props: &Value, patterns: &Patterns, path: &Path<
     }
     if errors.is_empty() && descendants(props).any(|props| props.get(RULES).is_some()) {
         // Errors in the rules themselves are reported at the rules.
-        errors = rules::compile(props, path, &mut ErrorList::new()).check(&default, None).errors;
+        errors = rules::compile_unchecked(props, path).check(&default, None).errors;
     }
     nest(errors, path)
 }

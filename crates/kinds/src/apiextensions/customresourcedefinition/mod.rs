@@ -68,21 +68,13 @@ impl TypedKind for CustomResourceDefinitionKind {
     }
 
     fn prepare_create(object: &mut CustomResourceDefinition, cx: &RequestContext<'_>) -> Verdict {
-        Self::prepare_create_in(object, cx, Minor::UNRECORDED)
-    }
-
-    fn prepare_create_in(object: &mut CustomResourceDefinition, _: &RequestContext<'_>, minor: Minor) -> Verdict {
         let json = json!(object);
-        prepare_create(object, &detached::schemas(&json), minor)
+        prepare_create(object, &detached::schemas(&json), cx.minor)
     }
 
     fn prepare_update(new: &mut CustomResourceDefinition, old: &CustomResourceDefinition, cx: &RequestContext<'_>) -> Verdict {
-        Self::prepare_update_in(new, old, cx, Minor::UNRECORDED)
-    }
-
-    fn prepare_update_in(new: &mut CustomResourceDefinition, old: &CustomResourceDefinition, cx: &RequestContext<'_>, minor: Minor) -> Verdict {
         let (new_json, old_json) = (json!(new), json!(old));
-        prepare_update(new, &detached::schemas(&new_json), Definition { object: old, schemas: &detached::schemas(&old_json), minor }, cx)
+        prepare_update(new, &detached::schemas(&new_json), Definition { object: old, schemas: &detached::schemas(&old_json), minor: cx.minor }, cx)
     }
 
     const COLUMNS: &'static [Column] = &[table::NAME, table::CREATED_AT];

@@ -39,7 +39,7 @@ pub fn check(props: &Value, stored: Option<&Value>, patterns: &Patterns, path: &
     }
     errors.extend(new_errors(props, stored, |props| {
         let mut errors = ErrorList::new();
-        rules::compile_in(minor, props, path, &mut errors);
+        rules::compile(minor, props, path, &mut errors);
         errors.into_iter().collect()
     }));
     errors

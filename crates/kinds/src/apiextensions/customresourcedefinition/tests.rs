@@ -92,7 +92,12 @@ fn detached_schemas_are_stored_as_the_typed_struct_stores_them() {
     let mut detached = definition(json!({"type": "array", "nullable": false, "items": {"type": "number", "maximum": 9.0, "enum": [], "title": ""}}));
     let mut typed = detached.clone();
     assert!(DetachedSchemas::of(Minor::UNRECORDED).prepare_create(&mut detached, &RequestContext::default()).errors.is_empty());
-    assert!(Typed::<CustomResourceDefinitionKind>::new().prepare_create(&mut typed, &RequestContext::default()).errors.is_empty());
+    assert!(
+        Typed::<CustomResourceDefinitionKind>::of(wheelhouse_schema::Minor::UNRECORDED)
+            .prepare_create(&mut typed, &RequestContext::default())
+            .errors
+            .is_empty()
+    );
     assert_eq!(detached, typed);
 }
 

@@ -43,8 +43,7 @@ impl TypedKind for StatefulSetKind {
         defaults::apply(object);
     }
 
-    fn default_in(object: &mut StatefulSet, minor: Minor) {
-        defaults::apply(object);
+    fn gated_defaults(object: &mut StatefulSet, minor: Minor) {
         if minor.has(Gate::MaxUnavailableStatefulSet) {
             defaults::max_unavailable(object);
         }

@@ -38,11 +38,7 @@ impl TypedKind for HorizontalPodAutoscalerKind {
     }
 
     fn prepare_create(object: &mut HorizontalPodAutoscaler, cx: &RequestContext<'_>) -> Verdict {
-        Self::prepare_create_in(object, cx, Minor::UNRECORDED)
-    }
-
-    fn prepare_create_in(object: &mut HorizontalPodAutoscaler, _: &RequestContext<'_>, minor: Minor) -> Verdict {
-        if minor.has(Gate::HPAGeneration) {
+        if cx.minor.has(Gate::HPAGeneration) {
             object.metadata.generation = Some(1);
         }
         object.status = Some(HorizontalPodAutoscalerStatus::default());
@@ -50,13 +46,9 @@ impl TypedKind for HorizontalPodAutoscalerKind {
     }
 
     fn prepare_update(new: &mut HorizontalPodAutoscaler, old: &HorizontalPodAutoscaler, cx: &RequestContext<'_>) -> Verdict {
-        Self::prepare_update_in(new, old, cx, Minor::UNRECORDED)
-    }
-
-    fn prepare_update_in(new: &mut HorizontalPodAutoscaler, old: &HorizontalPodAutoscaler, cx: &RequestContext<'_>, minor: Minor) -> Verdict {
         match restore_other_part!(new, old, cx) {
             Part::Spec => {
-                if minor.has(Gate::HPAGeneration) && new.spec != old.spec {
+                if cx.minor.has(Gate::HPAGeneration) && new.spec != old.spec {
                     new.metadata.generation = Some(old.metadata.generation.unwrap_or(0).saturating_add(1));
                 }
                 validate::autoscaler(new).into()

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, json};
-use wheelhouse_schema::{catalog, normalise};
+use wheelhouse_schema::{normalise, struct_catalog};
 
 use crate::prelude::*;
 
@@ -195,7 +195,7 @@ fn cpu(percent: &Value, goal: &str) -> Value {
 
 fn settle(object: &mut Value, version: &str) {
     object["apiVersion"] = format!("autoscaling/{version}").into();
-    if let Some(kind) = catalog().kind("autoscaling", version, "HorizontalPodAutoscaler") {
+    if let Some(kind) = struct_catalog().kind("autoscaling", version, "HorizontalPodAutoscaler") {
         normalise(object, &kind.schema);
     }
 }

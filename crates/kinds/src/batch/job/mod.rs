@@ -56,12 +56,8 @@ impl TypedKind for JobKind {
     }
 
     fn prepare_update(new: &mut Job, old: &Job, cx: &RequestContext<'_>) -> Verdict {
-        Self::prepare_update_in(new, old, cx, Minor::UNRECORDED)
-    }
-
-    fn prepare_update_in(new: &mut Job, old: &Job, cx: &RequestContext<'_>, minor: Minor) -> Verdict {
         match restore_other_part!(new, old, cx) {
-            Part::Spec => validate::update_in(new, old, minor).into(),
+            Part::Spec => validate::update(new, old, cx.minor).into(),
             Part::Status => status::validate_update(new, old).into(),
         }
     }

@@ -186,12 +186,7 @@ fn managed_by(manager: &str, path: &Path<'_>, errors: &mut ErrorList) {
     }
 }
 
-pub fn update(new_job: &Job, old_job: &Job) -> ErrorList {
-    update_in(new_job, old_job, Minor::UNRECORDED)
-}
-
-/// [`update`] in a given minor.
-pub fn update_in(new_job: &Job, old_job: &Job, minor: Minor) -> ErrorList {
+pub fn update(new_job: &Job, old_job: &Job, minor: Minor) -> ErrorList {
     let path = Path::new("spec");
     let (new, old) = (new_job.spec.clone().unwrap_or_default(), old_job.spec.clone().unwrap_or_default());
     // Upstream validates the new object once for itself and once more as part of the update, and clients see both.

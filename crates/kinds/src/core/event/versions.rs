@@ -1,6 +1,6 @@
 //! `events.k8s.io/v1`: the same event under newer names of fields.
 
-use wheelhouse_schema::{catalog, normalise};
+use wheelhouse_schema::{normalise, struct_catalog};
 
 use crate::prelude::*;
 
@@ -45,7 +45,7 @@ fn rename(object: &mut Value, api_version: &str, names: impl Iterator<Item = (&'
     fields.insert("apiVersion".to_owned(), api_version.into());
     // Which fields stand there when they are empty differs between the two.
     let group = if api_version == "v1" { "" } else { "events.k8s.io" };
-    if let Some(kind) = catalog().kind(group, "v1", "Event") {
+    if let Some(kind) = struct_catalog().kind(group, "v1", "Event") {
         normalise(object, &kind.schema);
     }
 }

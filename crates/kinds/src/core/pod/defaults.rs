@@ -29,12 +29,7 @@ fn or_number(field: &mut Option<i32>, default: i32) {
 }
 
 /// What a Pod gets beyond [`pod_spec`].
-pub fn pod(object: &mut Pod) {
-    pod_in(object, Minor::UNRECORDED);
-}
-
-/// [`pod`] in a given minor.
-pub fn pod_in(object: &mut Pod, minor: Minor) {
+pub fn pod(object: &mut Pod, minor: Minor) {
     // The single address and the list are one field in two shapes; the single one wins.
     if let Some(status) = object.status.as_mut() {
         let single = text(&status.pod_ip).to_owned();

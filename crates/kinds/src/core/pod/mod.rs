@@ -37,7 +37,6 @@ use crate::prelude::*;
 use crate::warnings;
 
 pub use columns::is_terminal;
-pub use qos::qos_class;
 
 pub struct PodKind;
 
@@ -81,12 +80,8 @@ impl TypedKind for PodKind {
         ..Strategy::DEFAULT
     };
 
-    fn default(object: &mut Pod) {
-        defaults::pod(object);
-    }
-
-    fn default_in(object: &mut Pod, minor: Minor) {
-        defaults::pod_in(object, minor);
+    fn gated_defaults(object: &mut Pod, minor: Minor) {
+        defaults::pod(object, minor);
     }
 
     fn gated_rules(object: &Value, minor: Minor) -> Vec<GatedError> {
@@ -94,11 +89,7 @@ impl TypedKind for PodKind {
     }
 
     fn prepare_create(object: &mut Pod, cx: &RequestContext<'_>) -> Verdict {
-        Self::prepare_create_in(object, cx, Minor::UNRECORDED)
-    }
-
-    fn prepare_create_in(object: &mut Pod, cx: &RequestContext<'_>, minor: Minor) -> Verdict {
-        strategy::create(object, cx, minor);
+        strategy::create(object, cx);
         let warnings = annotations::copy_app_armor_to_fields(object);
         let mut errors = ErrorList::new();
         validate::pod_create(object, &mut errors);
@@ -106,15 +97,11 @@ impl TypedKind for PodKind {
     }
 
     fn prepare_update(new: &mut Pod, old: &Pod, cx: &RequestContext<'_>) -> Verdict {
-        Self::prepare_update_in(new, old, cx, Minor::UNRECORDED)
-    }
-
-    fn prepare_update_in(new: &mut Pod, old: &Pod, cx: &RequestContext<'_>, minor: Minor) -> Verdict {
-        strategy::update(new, old, cx.subresource, minor);
+        strategy::update(new, old, cx.subresource, cx.minor);
         match cx.subresource {
-            "status" => status::validate(new, old, minor),
+            "status" => status::validate(new, old, cx.minor),
             "ephemeralcontainers" => update::ephemeral_containers(new, old),
-            "resize" => resize::validate(new, old, minor),
+            "resize" => resize::validate(new, old, cx.minor),
             _ => update::pod(new, old),
         }
         .into()

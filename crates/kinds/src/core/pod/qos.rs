@@ -14,12 +14,9 @@ const COMPUTE: [&str; 2] = ["cpu", "memory"];
 type Sums = Vec<(&'static str, Quantity)>;
 
 /// `Guaranteed` when every container limits CPU and memory and requests as much, `BestEffort` when nothing is said, else `Burstable`.
-pub fn qos_class(spec: &PodSpec) -> &'static str {
-    qos_class_in(spec, Minor::UNRECORDED)
-}
-
-/// [`qos_class`] in a given minor. A pod keeps the class in its status for life.
-pub fn qos_class_in(spec: &PodSpec, minor: Minor) -> &'static str {
+///
+/// A pod keeps the class in its status for life.
+pub fn qos_class(spec: &PodSpec, minor: Minor) -> &'static str {
     let of_pod = spec.resources.as_ref().filter(|_| !minor.has(Gate::PodLevelResourcesFixKubeletQOSClass) || pod_resources::are_set(spec));
     let containers = || spec.containers.iter().chain(items(&spec.init_containers)).map(|c| c.resources.as_ref());
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use k8s_openapi::api::core::v1::{Container, Pod, PodSpec, ResourceRequirements};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 
-use super::qos::qos_class_in;
+use super::qos::qos_class;
 use super::validate::containers::is_sidecar;
 use super::{pod_resources, update, validate};
 use crate::prelude::*;
@@ -57,8 +57,8 @@ pub fn validate(new: &Pod, old: &Pod, minor: Minor) -> ErrorList {
     validate::pod(new, &mut errors);
     let (Some(new_spec), Some(old_spec)) = (&new.spec, &old.spec) else { return errors };
     let path = Path::new("spec");
-    let class = old.status.as_ref().map(|s| text(&s.qos_class)).filter(|class| !class.is_empty()).unwrap_or_else(|| qos_class_in(old_spec, minor));
-    if class != qos_class_in(new_spec, minor) {
+    let class = old.status.as_ref().map(|s| text(&s.qos_class)).filter(|class| !class.is_empty()).unwrap_or_else(|| qos_class(old_spec, minor));
+    if class != qos_class(new_spec, minor) {
         errors.push(FieldError::invalid(&path, class, "Pod QOS Class may not change as a result of resizing"));
     }
     if pod_resources::are_set(old_spec) && !minor.has(Gate::InPlacePodLevelResourcesVerticalScaling) {

@@ -2,11 +2,11 @@
 
 use k8s_openapi::api::core::v1::{Pod, PodCondition, PodStatus};
 
-use super::qos::qos_class_in;
+use super::qos::qos_class;
 use super::{label_keys, pod_resources, resize};
 use crate::prelude::*;
 
-pub fn create(object: &mut Pod, cx: &RequestContext<'_>, minor: Minor) {
+pub fn create(object: &mut Pod, cx: &RequestContext<'_>) {
     label_keys::merge_into_selectors(object);
     let spec = object.spec.get_or_insert_default();
     // Upstream takes a negative period for the shortest one.
@@ -14,7 +14,7 @@ pub fn create(object: &mut Pod, cx: &RequestContext<'_>, minor: Minor) {
     if minor.has(Gate::PodLevelResourcesFixDefaulting) {
         pod_resources::complete(spec);
     }
-    let mut status = PodStatus { phase: Some("Pending".to_owned()), qos_class: Some(qos_class_in(spec, minor).to_owned()), ..PodStatus::default() };
+    let mut status = PodStatus { phase: Some("Pending".to_owned()), qos_class: Some(qos_class(spec, cx.minor).to_owned()), ..PodStatus::default() };
     if !items(&spec.scheduling_gates).is_empty() {
         status.conditions = Some(vec![PodCondition {
             type_: "PodScheduled".to_owned(),

@@ -14,7 +14,7 @@ fn pod() -> Value {
         "spec": {"serviceAccountName": "default", "containers": [{"name": "c", "image": "i", "resources": {
             "limits": {"cpu": "200m", "memory": "128Mi"}, "requests": {"cpu": "100m", "memory": "64Mi"}}}]},
     });
-    let kind = Typed::<PodKind>::new();
+    let kind = Typed::<PodKind>::of(wheelhouse_schema::Minor::UNRECORDED);
     kind.default(&mut pod);
     let cx = RequestContext { now: NOW, ..RequestContext::default() };
     assert!(kind.prepare_create(&mut pod, &cx).errors.is_empty());
@@ -22,7 +22,7 @@ fn pod() -> Value {
 }
 
 fn update(subresource: &str, change: impl FnOnce(&mut Value)) -> (Value, String) {
-    let kind = Typed::<PodKind>::new();
+    let kind = Typed::<PodKind>::of(wheelhouse_schema::Minor::UNRECORDED);
     let old = pod();
     let mut new = old.clone();
     change(&mut new);
@@ -63,7 +63,7 @@ fn a_resize_takes_cpu_and_memory_only() {
 
 #[test]
 fn observed_generations_outlive_a_client_that_leaves_them_out() {
-    let kind = Typed::<PodKind>::new();
+    let kind = Typed::<PodKind>::of(wheelhouse_schema::Minor::UNRECORDED);
     let cx = RequestContext { now: NOW, subresource: "status", ..RequestContext::default() };
     let mut old = pod();
     old["status"]["observedGeneration"] = 3.into();
@@ -100,7 +100,7 @@ fn ephemeral_containers_are_only_added() {
         let (_, errors) = update("ephemeralcontainers", |pod| pod["spec"]["ephemeralContainers"] = json!([container]));
         assert_eq!(errors, expected);
     }
-    let kind = Typed::<PodKind>::new();
+    let kind = Typed::<PodKind>::of(wheelhouse_schema::Minor::UNRECORDED);
     let cx = RequestContext { now: NOW, subresource: "ephemeralcontainers", ..RequestContext::default() };
     let mut changed = new.clone();
     changed["spec"]["ephemeralContainers"][0]["image"] = "e:2".into();
@@ -122,7 +122,7 @@ fn cells(status: Value, deleting: bool) -> Vec<String> {
     if deleting {
         pod["metadata"]["deletionTimestamp"] = "2024-02-03T04:06:00Z".into();
     }
-    let row = Typed::<PodKind>::new().row(&pod, NOW);
+    let row = Typed::<PodKind>::of(wheelhouse_schema::Minor::UNRECORDED).row(&pod, NOW);
     row[1..4].iter().map(|c| c.as_str().expect("text").to_owned()).collect()
 }
 
@@ -156,7 +156,7 @@ fn rows_tell_what_a_pod_is_doing() {
 
 #[test]
 fn a_pod_that_never_reached_a_node_goes_at_once() {
-    let kind = Typed::<PodKind>::new();
+    let kind = Typed::<PodKind>::of(wheelhouse_schema::Minor::UNRECORDED);
     let mut pod = pod();
     assert_eq!(kind.grace_period(&pod), None);
     pod["spec"]["nodeName"] = "n1".into();
@@ -167,8 +167,12 @@ fn a_pod_that_never_reached_a_node_goes_at_once() {
 
 #[test]
 fn the_class_follows_from_requests_and_limits() {
-    let class =
-        |resources: Value| super::qos_class(&serde_json::from_value(json!({"containers": [{"name": "c", "resources": resources}]})).expect("a spec"));
+    let class = |resources: Value| {
+        super::qos::qos_class(
+            &serde_json::from_value(json!({"containers": [{"name": "c", "resources": resources}]})).expect("a spec"),
+            wheelhouse_schema::Minor::UNRECORDED,
+        )
+    };
     assert_eq!(class(json!({})), "BestEffort");
     assert_eq!(class(json!({"requests": {"cpu": "1"}})), "Burstable");
     assert_eq!(class(json!({"limits": {"cpu": "1", "memory": "1Gi"}, "requests": {"cpu": "1000m", "memory": "1Gi"}})), "Guaranteed");
@@ -177,7 +181,7 @@ fn the_class_follows_from_requests_and_limits() {
 
 #[test]
 fn a_pod_is_selected_by_its_fields() {
-    let kind = Typed::<PodKind>::new();
+    let kind = Typed::<PodKind>::of(wheelhouse_schema::Minor::UNRECORDED);
     let mut pod = pod();
     pod["spec"]["nodeName"] = "n1".into();
     pod["status"]["podIPs"] = json!([{"ip": "10.1.1.1"}, {"ip": "fd00::1"}]);

@@ -99,25 +99,17 @@ impl TypedKind for ServiceKind {
     }
 
     fn prepare_create(object: &mut Service, cx: &RequestContext<'_>) -> Verdict {
-        Self::prepare_create_in(object, cx, Minor::UNRECORDED)
-    }
-
-    fn prepare_create_in(object: &mut Service, _: &RequestContext<'_>, minor: Minor) -> Verdict {
-        lenient::with_canonical_ips(object, minor, |object| {
+        lenient::with_canonical_ips(object, cx.minor, |object| {
             strategy::create(object);
-            validate::create(object, minor)
+            validate::create(object, cx.minor)
         })
     }
 
     fn prepare_update(new: &mut Service, old: &Service, cx: &RequestContext<'_>) -> Verdict {
-        Self::prepare_update_in(new, old, cx, Minor::UNRECORDED)
-    }
-
-    fn prepare_update_in(new: &mut Service, old: &Service, cx: &RequestContext<'_>, minor: Minor) -> Verdict {
         match restore_other_part!(new, old, cx) {
-            Part::Spec => lenient::with_canonical_ips(new, minor, |new| {
+            Part::Spec => lenient::with_canonical_ips(new, cx.minor, |new| {
                 strategy::update(new, old);
-                validate::update(new, old, minor)
+                validate::update(new, old, cx.minor)
             }),
             Part::Status => validate::status(new).into(),
         }

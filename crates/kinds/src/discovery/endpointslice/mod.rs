@@ -31,23 +31,15 @@ impl TypedKind for EndpointSliceKind {
     }
 
     fn prepare_create(object: &mut EndpointSlice, cx: &RequestContext<'_>) -> Verdict {
-        Self::prepare_create_in(object, cx, Minor::UNRECORDED)
-    }
-
-    fn prepare_create_in(object: &mut EndpointSlice, _: &RequestContext<'_>, minor: Minor) -> Verdict {
         drop_topology(object);
-        validate::create(object, minor).into()
+        validate::create(object, cx.minor).into()
     }
 
     fn prepare_update(new: &mut EndpointSlice, old: &EndpointSlice, cx: &RequestContext<'_>) -> Verdict {
-        Self::prepare_update_in(new, old, cx, Minor::UNRECORDED)
-    }
-
-    fn prepare_update_in(new: &mut EndpointSlice, old: &EndpointSlice, _: &RequestContext<'_>, minor: Minor) -> Verdict {
         if new.endpoints != old.endpoints {
             drop_topology(new);
         }
-        validate::update(new, old, minor).into()
+        validate::update(new, old, cx.minor).into()
     }
 
     /// Labels count too: they say whose endpoints these are.

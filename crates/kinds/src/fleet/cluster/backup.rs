@@ -18,9 +18,6 @@ pub const UNDELETE_WINDOW: std::time::Duration = std::time::Duration::from_secs(
 /// Label of the ConfigMaps that describe deleted clusters, in their tenants' namespaces. Its value is the cluster's id.
 pub const DELETED_LABEL: &str = "fleet.wheelhouse.dev/deleted-cluster";
 
-pub const RESTORE_AUTHOR_ANNOTATION: &str = annotations::RESTORE_AUTHOR.key;
-pub const UNDELETED_ANNOTATION: &str = annotations::UNDELETED.key;
-
 /// Where a Raft group that does not start empty gets its first state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

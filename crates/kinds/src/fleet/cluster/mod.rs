@@ -46,9 +46,6 @@ resource!(Cluster, "Cluster", "clusters", k8s_openapi::NamespaceResourceScope, m
 /// Holds a deleted cluster until its replicas and every copy of its keys are destroyed.
 pub const FINALIZER: &str = "fleet.wheelhouse.dev/cluster";
 
-pub const DEVELOPMENT_ANNOTATION: &str = annotations::DEVELOPMENT.key;
-pub const ROTATE_ISSUER_KEY_ANNOTATION: &str = annotations::ROTATE_ISSUER_KEY.key;
-
 /// Kubernetes versions that can be asked for, oldest first.
 pub const VERSIONS: &[&str] = &["v1.35", "v1.36", "v1.37"];
 /// The version of a cluster that names none.

@@ -32,7 +32,6 @@ const AUTHOR: Annotation<Author> = annotations::SET_BY.of();
 /// Who gave a setting its value.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Author {
     pub user: String,
     /// The ID of the key or login.

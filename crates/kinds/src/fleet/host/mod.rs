@@ -25,8 +25,6 @@ pub type Host = Object<HostSpec, HostStatus>;
 
 resource!(Host, "Host", "hosts", k8s_openapi::ClusterResourceScope);
 
-pub const EVACUATE_ANNOTATION: &str = annotations::EVACUATE.key;
-
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct HostSpec {

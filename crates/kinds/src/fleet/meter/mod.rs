@@ -31,9 +31,6 @@ pub const PLURAL: &str = "meters";
 /// On every Meter, with its month.
 pub const MONTH_LABEL: &str = "fleet.wheelhouse.dev/month";
 
-pub const AUDIT_GIB_ANNOTATION: &str = annotations::AUDIT_GIB.key;
-pub const ARCHIVED_GIB_ANNOTATION: &str = annotations::ARCHIVED_GIB.key;
-
 /// Whole months that a Meter is kept after its own.
 pub const KEPT_MONTHS: i32 = 13;
 

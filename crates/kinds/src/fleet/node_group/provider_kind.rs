@@ -7,7 +7,6 @@ const MAX_NAME: usize = 30;
 
 /// The kind of controller that serves a provider.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum ProviderKind {
     /// `ec2`, or `ec2.NAME` for another account, region or architecture.
     Ec2,

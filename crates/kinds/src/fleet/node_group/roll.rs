@@ -5,8 +5,6 @@
 use super::NodeGroup;
 use crate::fleet::annotations::ROLL;
 
-pub const ANNOTATION: &str = ROLL.key;
-
 /// The value of [`ROLL`] that starts a roll now.
 pub fn request(group: &NodeGroup) -> String {
     let status = group.status.as_ref();

@@ -12,7 +12,7 @@ mod tests;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use wheelhouse_schema::{FieldValidation, Schema, catalog, decode_value, normalise};
+use wheelhouse_schema::{FieldValidation, Schema, decode_value, normalise, struct_catalog};
 
 use super::typed::{self, Stage};
 
@@ -31,7 +31,7 @@ pub(super) fn write<T: Serialize>(typed: &T, object: &mut Value, schema: Option<
 
 /// Writes the struct of `edited` over `sent`, at both stages, and panics if that differs from rebuilding. Returns how often it was written in place.
 pub fn compare_paths<T: k8s_openapi::Resource + Serialize + DeserializeOwned>(sent: &Value, edited: &Value) -> Option<u64> {
-    let schema = &catalog().kind(T::GROUP, T::VERSION, T::KIND)?.schema;
+    let schema = &struct_catalog().kind(T::GROUP, T::VERSION, T::KIND)?.schema;
     let decoded = |mut value: Value| {
         value.as_object_mut()?.retain(|key, _| key != "apiVersion" && key != "kind");
         Some(decode_value(value, schema, FieldValidation::Ignore).ok()?.value)

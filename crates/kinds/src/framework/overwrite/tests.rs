@@ -8,7 +8,7 @@ const SEEDS: u64 = 150;
 
 /// Writes random structs over the values that they were read from, and over values that differ from those.
 fn compare_samples<T: k8s_openapi::Resource + Serialize + DeserializeOwned>() {
-    let schema = &catalog().kind(T::GROUP, T::VERSION, T::KIND).unwrap().schema;
+    let schema = &struct_catalog().kind(T::GROUP, T::VERSION, T::KIND).unwrap().schema;
     let mut written_in_place = 0;
     for seed in 0..SEEDS {
         let mut sampler = Sampler::new(seed);

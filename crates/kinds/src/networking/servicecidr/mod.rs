@@ -34,22 +34,14 @@ impl TypedKind for ServiceCIDRKind {
     }
 
     fn prepare_create(object: &mut ServiceCIDR, cx: &RequestContext<'_>) -> Verdict {
-        Self::prepare_create_in(object, cx, Minor::UNRECORDED)
-    }
-
-    fn prepare_create_in(object: &mut ServiceCIDR, _: &RequestContext<'_>, minor: Minor) -> Verdict {
-        if minor.has(Gate::ServiceCIDRStatusFieldWiping) || object.status.is_none() {
+        if cx.minor.has(Gate::ServiceCIDRStatusFieldWiping) || object.status.is_none() {
             object.status = Some(ServiceCIDRStatus::default());
         }
         validate::create(object).into()
     }
 
     fn prepare_update(new: &mut ServiceCIDR, old: &ServiceCIDR, cx: &RequestContext<'_>) -> Verdict {
-        Self::prepare_update_in(new, old, cx, Minor::UNRECORDED)
-    }
-
-    fn prepare_update_in(new: &mut ServiceCIDR, old: &ServiceCIDR, cx: &RequestContext<'_>, minor: Minor) -> Verdict {
-        if cx.subresource.is_empty() && !minor.has(Gate::ServiceCIDRStatusFieldWiping) {
+        if cx.subresource.is_empty() && !cx.minor.has(Gate::ServiceCIDRStatusFieldWiping) {
             return validate::update(new, old).into();
         }
         match restore_other_part!(new, old, cx) {

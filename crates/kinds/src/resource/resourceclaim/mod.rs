@@ -37,14 +37,10 @@ impl TypedKind for ResourceClaimKind {
     }
 
     fn prepare_create(object: &mut ResourceClaim, cx: &RequestContext<'_>) -> Verdict {
-        Self::prepare_create_in(object, cx, Minor::UNRECORDED)
-    }
-
-    fn prepare_create_in(object: &mut ResourceClaim, _: &RequestContext<'_>, minor: Minor) -> Verdict {
         object.status = Some(ResourceClaimStatus::default());
         let mut errors = ErrorList::new();
         let (devices, spec) = (object.spec.devices.clone().unwrap_or_default(), Path::new("spec"));
-        claim::validate(&devices, minor, &spec.child("devices"), &mut errors);
+        claim::validate(&devices, cx.minor, &spec.child("devices"), &mut errors);
         errors.into()
     }
 

@@ -30,19 +30,11 @@ impl TypedKind for ResourceClaimTemplateKind {
     }
 
     fn prepare_create(object: &mut ResourceClaimTemplate, cx: &RequestContext<'_>) -> Verdict {
-        Self::prepare_create_in(object, cx, Minor::UNRECORDED)
-    }
-
-    fn prepare_create_in(object: &mut ResourceClaimTemplate, _: &RequestContext<'_>, minor: Minor) -> Verdict {
-        validate(object, minor).into()
+        validate(object, cx.minor).into()
     }
 
     fn prepare_update(new: &mut ResourceClaimTemplate, old: &ResourceClaimTemplate, cx: &RequestContext<'_>) -> Verdict {
-        Self::prepare_update_in(new, old, cx, Minor::UNRECORDED)
-    }
-
-    fn prepare_update_in(new: &mut ResourceClaimTemplate, old: &ResourceClaimTemplate, _: &RequestContext<'_>, minor: Minor) -> Verdict {
-        let mut errors = validate(new, minor);
+        let mut errors = validate(new, cx.minor);
         if new.spec != old.spec {
             errors.push(FieldError::immutable(&Path::new("spec"), validation::untagged(&new.spec, SPEC)));
         }

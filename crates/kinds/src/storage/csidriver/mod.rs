@@ -34,8 +34,7 @@ impl TypedKind for CSIDriverKind {
         }
     }
 
-    fn default_in(object: &mut CSIDriver, minor: Minor) {
-        Self::default(object);
+    fn gated_defaults(object: &mut CSIDriver, minor: Minor) {
         if minor.has(Gate::VolumeLimitScaling) {
             object.spec.prevent_pod_scheduling_if_missing.get_or_insert(false);
         }

@@ -37,11 +37,7 @@ impl TypedKind for StorageClassKind {
     }
 
     fn prepare_update(new: &mut StorageClass, old: &StorageClass, cx: &RequestContext<'_>) -> Verdict {
-        Self::prepare_update_in(new, old, cx, Minor::UNRECORDED)
-    }
-
-    fn prepare_update_in(new: &mut StorageClass, old: &StorageClass, _: &RequestContext<'_>, minor: Minor) -> Verdict {
-        validate::update(new, old, minor).into()
+        validate::update(new, old, cx.minor).into()
     }
 
     const COLUMNS: &'static [Column] = &[

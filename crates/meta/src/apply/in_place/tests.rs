@@ -1,7 +1,7 @@
 use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
 use wheelhouse_schema::sample::Sampler;
-use wheelhouse_schema::{Field, ListKind, Scalar, Schema, Struct, catalog};
+use wheelhouse_schema::{Field, ListKind, Scalar, Schema, Struct, struct_catalog};
 
 use super::{compare_paths, normalise_entries};
 use crate::apply::server_side::{Operands, empty_object};
@@ -17,12 +17,12 @@ fn custom_schema() -> Schema {
         ("atomic", Schema::map(Schema::Any, true)),
         ("map", Schema::map(item, false)),
     ]);
-    object(vec![("metadata", catalog().object_meta()), ("spec", part.clone()), ("status", part)])
+    object(vec![("metadata", struct_catalog().object_meta()), ("spec", part.clone()), ("status", part)])
 }
 
 #[test]
 fn editing_in_place_equals_the_general_path() {
-    let built_in = |kind| catalog().kind("", "v1", kind).unwrap().schema.clone();
+    let built_in = |kind| struct_catalog().kind("", "v1", kind).unwrap().schema.clone();
     let schemas = [built_in("Pod"), built_in("Service"), built_in("ConfigMap"), built_in("Node"), custom_schema()];
     let writers: [(&str, &[&[&str]]); 3] = [("", &[]), ("", &[&["status"]]), ("status", &[&["spec"], &["metadata", "labels"]])];
     let mut in_place = 0;
@@ -46,7 +46,7 @@ fn editing_in_place_equals_the_general_path() {
 
 #[test]
 fn applying_in_place_equals_the_general_path() {
-    let built_in = |kind| catalog().kind("", "v1", kind).unwrap().schema.clone();
+    let built_in = |kind| struct_catalog().kind("", "v1", kind).unwrap().schema.clone();
     let schemas = [built_in("Pod"), built_in("Service"), built_in("ConfigMap"), built_in("Node"), custom_schema()];
     let writers: [(&str, &[&[&str]]); 3] = [("", &[]), ("", &[&["status"]]), ("status", &[&["spec"], &["metadata", "labels"]])];
     let mut shared = 0;
@@ -86,7 +86,7 @@ fn applying_in_place_equals_the_general_path() {
 
 #[test]
 fn entries_in_another_spelling_take_the_general_path() {
-    let schema = &catalog().kind("", "v1", "Service").unwrap().schema;
+    let schema = &struct_catalog().kind("", "v1", "Service").unwrap().schema;
     let manager = Manager { name: "b", api_version: "v1", subresource: "", reset_fields: &[], now: Timestamp::from_secs(0) };
     let entry = |fields: Value| json!({"manager": "a", "operation": "Apply", "apiVersion": "v1", "fieldsType": "FieldsV1", "fieldsV1": fields});
     let is_edited = |entries: Value| {

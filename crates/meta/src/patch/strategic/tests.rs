@@ -2,10 +2,10 @@
 
 use super::strategic_merge_patch;
 use serde_json::{Value, json};
-use wheelhouse_schema::catalog;
+use wheelhouse_schema::struct_catalog;
 
 fn patch(target: Value, patch: Value) -> Result<Value, String> {
-    let pod = &catalog().kind("", "v1", "Pod").expect("pods are in the table").schema;
+    let pod = &struct_catalog().kind("", "v1", "Pod").expect("pods are in the table").schema;
     strategic_merge_patch(&target, patch.to_string().as_bytes(), pod).map_err(|e| e.to_string())
 }
 

@@ -6,9 +6,9 @@ use std::ops::Range;
 use std::sync::{LazyLock, OnceLock};
 
 use super::rope::{Chain, Rope};
-use crate::catalog;
 use crate::protobuf::write::put_unset;
 use crate::scan::{Scanner, Text};
+use crate::{catalog, struct_catalog};
 use crate::types::{Schema, Slot, Struct, StructRef};
 
 /// By index in the table. `None` for a struct that has no message.
@@ -51,7 +51,7 @@ impl Plan {
                 PLANS[usize::from(*index)].get_or_init(|| Self::new(&catalog::rows()[usize::from(*index)]).map(Box::new)).as_deref()
             }
             // The table copies a struct to change how it merges, which leaves its message as it is.
-            Schema::Struct(StructRef::Owned(copy)) => Self::of(&catalog().definition(&copy.definition)?),
+            Schema::Struct(StructRef::Owned(copy)) => Self::of(&struct_catalog().definition(&copy.definition)?),
             _ => None,
         }
     }

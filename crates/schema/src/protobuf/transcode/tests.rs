@@ -54,7 +54,7 @@ impl Random {
                 fields.into()
             }
             Schema::Choice(choice) => {
-                let props = catalog().definition(JSON_SCHEMA_PROPS).unwrap();
+                let props = struct_catalog().definition(JSON_SCHEMA_PROPS).unwrap();
                 match choice {
                     _ if self.below(2) == 0 => self.value(&props, depth + 1),
                     Choice::SchemaOrBool => self.scalar(Scalar::Bool),
@@ -93,11 +93,11 @@ impl Random {
 
 /// Every kind that has metadata and a message.
 fn kinds() -> impl Iterator<Item = &'static crate::Kind> {
-    catalog().kinds().iter().filter(|kind| kind.schema.child("metadata").is_some() && encode(&json!({}), &kind.schema).is_ok())
+    struct_catalog().kinds().iter().filter(|kind| kind.schema.child("metadata").is_some() && encode(&json!({}), &kind.schema).is_ok())
 }
 
 fn schema(group: &str, kind: &str) -> &'static Schema {
-    &catalog().kind(group, "v1", kind).unwrap().schema
+    &struct_catalog().kind(group, "v1", kind).unwrap().schema
 }
 
 #[test]

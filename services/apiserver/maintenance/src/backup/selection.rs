@@ -138,7 +138,7 @@ mod tests {
 
     #[test]
     fn kinds_resolve_as_in_kubectl() {
-        let types = Types::builtin(&Catalogue::new(Registry::new(Profile::Tenant)));
+        let types = Types::builtin(&Catalogue::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED)));
         let prefixes = |kinds: &str| -> Vec<_> {
             let selection = Selection::new("web", [kinds].into_iter()).expect("a valid selection");
             selection.ranges(&types).into_iter().map(|(_, range)| range.start).collect()

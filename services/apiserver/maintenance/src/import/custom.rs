@@ -9,7 +9,7 @@ use wheelhouse_meta::object::Object;
 use wheelhouse_meta::validation::{NameFormat, object_meta_create};
 use wheelhouse_objects::definition::Definition;
 use wheelhouse_objects::stored;
-use wheelhouse_schema::{FieldValidation, Schema, catalog, decode, decode_value};
+use wheelhouse_schema::{FieldValidation, Schema, decode, decode_value, struct_catalog};
 
 /// The value to store for an object. `path` is the end of its key.
 pub fn translate(definition: &Definition, path: &str, json: &[u8]) -> Result<Bytes, String> {
@@ -18,7 +18,7 @@ pub fn translate(definition: &Definition, path: &str, json: &[u8]) -> Result<Byt
     if !is_defined || object["kind"] != definition.names.kind {
         return Err(format!("its definition does not have the kind {} in version {}", object["kind"], object["apiVersion"]));
     }
-    let metadata = decode_value(object["metadata"].take(), &catalog().object_meta(), FieldValidation::Ignore);
+    let metadata = decode_value(object["metadata"].take(), &struct_catalog().object_meta(), FieldValidation::Ignore);
     object["metadata"] = metadata.map_err(|error| error.to_string())?.value;
     check_identity(&object, path)?;
     let errors = object_meta_create(&object["metadata"], definition.scope == "Namespaced", NameFormat::Dns1123Subdomain, &Path::new("metadata"));

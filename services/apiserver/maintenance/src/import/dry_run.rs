@@ -22,11 +22,6 @@ pub struct DryRun {
 }
 
 impl DryRun {
-    /// For a cluster of 1.36.
-    pub fn new(services: ServiceNetwork, now: Timestamp) -> Self {
-        Self::of(Minor::UNRECORDED, services, now)
-    }
-
     pub fn of(minor: Minor, services: ServiceNetwork, now: Timestamp) -> Self {
         let catalogue = Catalogue::new(Registry::of(Profile::Tenant, minor));
         Self { catalogue, services, definition_limit: DefinitionLimit::default(), now, state: State::new() }
@@ -72,7 +67,8 @@ mod tests {
         object["metadata"]["uid"] = "u".into();
         object["apiVersion"] = api_version.into();
         object["kind"] = kind.into();
-        DryRun::new(ServiceNetwork::default(), Timestamp::from_secs(1)).add([(format!("/registry/{path}").as_str(), object.to_string().as_bytes())])
+        DryRun::of(Minor::UNRECORDED, ServiceNetwork::default(), Timestamp::from_secs(1))
+            .add([(format!("/registry/{path}").as_str(), object.to_string().as_bytes())])
     }
 
     fn policy(cidr: &str) -> Report {

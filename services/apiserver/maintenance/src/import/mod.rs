@@ -121,12 +121,9 @@ pub fn authorize(user: &User) -> Answer<()> {
 }
 
 /// Answers an [authorized](authorize) request. Fails with 410 unless an import is open, and with 409 if a newer attempt has started.
-pub fn serve<'a>(cluster: Cluster<'a>, target: Target<'a>, method: &'a Method, path: &'a str, body: &'a Bytes) -> BoxFuture<'a, Answer<Reply>> {
-    serve_after(cluster, target, None, method, path, body)
-}
-
-/// Like [`serve`]. Each attempt begins with the key and value in `first`, an object that the imported ones depend on.
-pub fn serve_after<'a>(
+///
+/// Each attempt begins with the key and value in `first`, an object that the imported ones depend on.
+pub fn serve<'a>(
     cluster: Cluster<'a>,
     target: Target<'a>,
     first: Option<(Bytes, Bytes)>,

@@ -207,7 +207,7 @@ mod tests {
 
     #[test]
     fn intact_objects_pass_the_check_of_their_text() {
-        let catalogue = Catalogue::new(Registry::new(Profile::Tenant));
+        let catalogue = Catalogue::new(Registry::of(Profile::Tenant, Minor::UNRECORDED));
         let mut intact = 0;
         for (seed, resource) in (0..1500).zip(catalogue.resources().iter().cycle()) {
             intact += usize::from(compare(resource, &Sampler::new(seed).with_defects().value(&resource.stored_schema)));
@@ -217,7 +217,7 @@ mod tests {
 
     #[test]
     fn intact_custom_objects_pass_the_check_of_their_text() {
-        let catalog = wheelhouse_schema::catalog();
+        let catalog = wheelhouse_schema::struct_catalog();
         let mut intact = 0;
         for (seed, kind) in (0..1500).zip(catalog.kinds().iter().cycle()) {
             let object = Sampler::new(seed).with_defects().value(&kind.schema);

@@ -20,7 +20,7 @@ use serde_json::Value;
 use wheelhouse_access::Answer;
 use wheelhouse_meta::Status;
 use wheelhouse_schema::scan::{Scanner, Token};
-use wheelhouse_schema::{MAX_PROBLEMS, Schema, catalog};
+use wheelhouse_schema::{MAX_PROBLEMS, Schema, struct_catalog};
 
 use crate::resource::Resource;
 use crate::stored;
@@ -66,7 +66,7 @@ pub fn readable(resource: &Resource, value: &Bytes) -> Answer<Readable> {
 
 /// Like [`readable`], for a custom resource whose version need not be served. `api_version` applies if the value names none.
 pub fn readable_custom(value: &Bytes, api_version: &str, kind: &str) -> Answer<Bytes> {
-    let schema = catalog().partial_object();
+    let schema = struct_catalog().partial_object();
     if check_as(schema, value).is_ok() {
         return Ok(value.clone());
     }
@@ -77,7 +77,7 @@ pub fn readable_custom(value: &Bytes, api_version: &str, kind: &str) -> Answer<B
 
 /// The schema that clients decode into Go types: all of a built-in kind, and the metadata of any other.
 fn typed_part(resource: &Resource) -> &Schema {
-    if is_typed(resource) { &resource.stored_schema } else { catalog().partial_object() }
+    if is_typed(resource) { &resource.stored_schema } else { struct_catalog().partial_object() }
 }
 
 fn repair(resource: &Resource, value: &[u8]) -> Answer<Readable> {

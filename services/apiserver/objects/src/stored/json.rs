@@ -65,8 +65,8 @@ fn escapes(word: &[u8; 8]) -> u64 {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
-    use wheelhouse_schema::catalog;
     use wheelhouse_schema::sample::Sampler;
+    use wheelhouse_schema::struct_catalog;
 
     use super::*;
 
@@ -81,7 +81,7 @@ mod tests {
 
     #[test]
     fn samples_of_every_kind_are_written_as_serde_json_does() {
-        for (seed, kind) in (0..).zip(catalog().kinds()) {
+        for (seed, kind) in (0..).zip(struct_catalog().kinds()) {
             compare(&Sampler::new(seed).with_defects().value(&kind.schema));
         }
     }

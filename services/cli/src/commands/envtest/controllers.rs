@@ -50,7 +50,7 @@ pub fn start(server: &Arc<ApiServer>, registry: Registry, selection: &Selection,
     let term = store.leadership().borrow().term;
     let client = Client::new(Arc::new(InProcess(Arc::clone(server)))).extension(Fence { term });
 
-    let mut reconcilers = catalog::all_of(server.catalogue.minor(), &keys.server_ca);
+    let mut reconcilers = catalog::all(server.catalogue.minor(), &keys.server_ca);
     reconcilers.push(Arc::new(TokenController { ca: keys.server_ca.clone(), issuer: keys.issuer.clone() }));
     reconcilers.push(Arc::new(FlowDefaultsController));
     reconcilers.retain(|reconciler| selection.takes(&**reconciler));
@@ -60,14 +60,15 @@ pub fn start(server: &Arc<ApiServer>, registry: Registry, selection: &Selection,
         clock: Arc::clone(&clock),
         others: Arc::new(NoEffects),
     });
-    let scheduler =
-        selection.runs(SCHEDULER).then(|| Scheduler::new(client.clone(), Arc::clone(&clock), SchedulerMetrics::new(server.metrics()), "envtest"));
+    let scheduler = selection
+        .runs(SCHEDULER)
+        .then(|| Scheduler::new(client.clone(), Arc::clone(&clock), SchedulerMetrics::new(server.metrics()), "envtest", None));
     let consumers = scheduler.iter().map(|scheduler| Arc::clone(scheduler) as Arc<dyn Consumer>).collect();
 
     let (views, running) = Controllers { store, registry: Arc::new(registry), client, clock, effects, reconcilers, consumers }.prepare();
     tasks.spawn("controllers", running);
     if let Some(scheduler) = scheduler {
-        tasks.spawn(SCHEDULER, scheduler.run(views));
+        tasks.spawn(SCHEDULER, scheduler.run(views, None));
     }
     Ok(())
 }

@@ -41,7 +41,7 @@ fn size(bytes: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use wheelhouse_fleet::capacity::MACHINE_ANNOTATION;
+    use wheelhouse_fleet::capacity::MACHINE;
 
     use super::*;
 
@@ -51,7 +51,7 @@ mod tests {
             "incarnation": "new", "version": "0.2.0 (commit abc)", "memoryBytes": 200u64 << 20, "memoryLimitBytes": 8u64 << 30,
             "diskBytes": 100u64 << 30, "diskFreeBytes": 60u64 << 30, "cpuMillicores": 250, "cpus": 4,
         });
-        let metadata = json!({"name": "a", "annotations": {MACHINE_ANNOTATION: machine.to_string()}});
+        let metadata = json!({"name": "a", "annotations": {MACHINE.key: machine.to_string()}});
         let mut items = ["new", "starting"].map(|incarnation| json!({"metadata": metadata, "status": {"incarnation": incarnation}}));
         assert_eq!(add(&mut items), 0);
         let rows = items.map(|item| COLUMNS.map(|(_, show)| show(&item)));

@@ -38,7 +38,7 @@ pub fn run(name: &str, replicas: u8, minor: Minor, settings: &Settings, source: 
 }
 
 fn check_cluster(mut cluster: Value) -> Result<(), CliError> {
-    let kind = Typed::<ClusterKind>::new();
+    let kind = Typed::<ClusterKind>::of(Minor::UNRECORDED);
     Kind::default(&kind, &mut cluster);
     let errors: Vec<String> = kind.prepare_create(&mut cluster, &RequestContext::default()).errors.iter().map(ToString::to_string).collect();
     if errors.is_empty() { Ok(()) } else { Err(CliError::Failed(format!("the cluster is invalid: {}", errors.join("; ")))) }

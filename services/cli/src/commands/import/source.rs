@@ -9,7 +9,7 @@ use serde_json::value::RawValue;
 use wheelhouse_apiserver::version::KEY as VERSION_KEY;
 use wheelhouse_base::Revision;
 use wheelhouse_etcd_file::Contents;
-use wheelhouse_schema::{catalog, protobuf};
+use wheelhouse_schema::{protobuf, struct_catalog};
 use wheelhouse_tenant_types::parse;
 
 use super::encryption::{Decryptor, Encrypted};
@@ -90,7 +90,7 @@ impl Source {
 fn decode(value: &[u8]) -> Option<Value> {
     let Ok(envelope) = protobuf::open(value) else { return serde_json::from_slice(value).ok() };
     let group = envelope.api_version.split_once('/').map_or("", |(group, _)| group);
-    protobuf::decode(envelope.raw, &catalog().kind(group, "v1", &envelope.kind)?.schema).ok()
+    protobuf::decode(envelope.raw, &struct_catalog().kind(group, "v1", &envelope.kind)?.schema).ok()
 }
 
 fn is_well_formed(value: &[u8]) -> bool {

@@ -3,11 +3,12 @@
 use k8s_openapi::api::core::v1::ConfigMap;
 use wheelhouse_base::Moment;
 use wheelhouse_kinds::fleet::annotations::CLUSTER;
-use wheelhouse_kinds::fleet::cluster::backup::{DeletedCluster, Origin, RESTORE_AUTHOR_ANNOTATION, RestorePhase};
+use wheelhouse_kinds::fleet::annotations::{ARCHIVE_AGAIN, RESTORE_AUTHOR, SKIP_ARCHIVE};
+use wheelhouse_kinds::fleet::cluster::backup::{DeletedCluster, Origin, RestorePhase};
 use wheelhouse_kinds::fleet::conditions::ARCHIVED;
 
 use super::*;
-use crate::cluster::archiving::{self, ReplicaReport, SKIP_ANNOTATION, UPLOAD_AGAIN_ANNOTATION};
+use crate::cluster::archiving::{self, ReplicaReport};
 use crate::names::{NAMESPACES, SETTINGS_KEY};
 
 pub(super) fn archived() -> World {
@@ -195,8 +196,8 @@ fn suspended_stores_run_until_the_leader_has_archived_what_every_replica_acknowl
     assert_eq!((world.moving(), world.condition(ARCHIVED)), (0, ("True".into(), "Complete".into())));
 
     assert_eq!([true, false].map(|is_whole| archiving::needs_upload(&world.cluster(), is_whole)), [false, true]);
-    world.ask(json!({"metadata": {"annotations": {UPLOAD_AGAIN_ANNOTATION: "true"}}}));
-    assert_eq!((world.moving(), world.cluster().annotation(UPLOAD_AGAIN_ANNOTATION)), (3, None), "the earlier reports do not count");
+    world.ask(json!({"metadata": {"annotations": {ARCHIVE_AGAIN.key: "true"}}}));
+    assert_eq!((world.moving(), world.cluster().annotation(ARCHIVE_AGAIN.key)), (3, None), "the earlier reports do not count");
     world.all_report(ReplicaReport::Complete);
     world.delete();
     assert!(world.is_offered());
@@ -207,7 +208,7 @@ fn deletion_gives_up_when_it_is_forced_or_has_had_no_leader_for_an_hour() {
     let mut forced = archived();
     forced.delete();
     forced.all_report(ReplicaReport::Failing("the bucket is away".into()));
-    forced.ask(json!({"metadata": {"annotations": {SKIP_ANNOTATION: "true"}}}));
+    forced.ask(json!({"metadata": {"annotations": {SKIP_ARCHIVE.key: "true"}}}));
     assert_eq!(forced.archived_message(), "the last changes may not be archived: the operator has skipped the upload");
     assert!(forced.is_offered());
 
@@ -298,7 +299,7 @@ fn only_the_bucket_of_the_service_counts_as_a_failure() {
 fn replicas_learn_the_author_of_this_restore_and_not_of_an_earlier_one() {
     for (id, author) in [("a", Some("key:k1")), ("b", None)] {
         let mut world = archived();
-        world.ask(json!({"metadata": {"annotations": {RESTORE_AUTHOR_ANNOTATION: "a:key:k1"}}, "spec": {"restore": {"id": id, "at": "7"}}}));
-        assert_eq!(Vec::from_iter(world.replicas().iter().map(|replica| replica.annotation(RESTORE_AUTHOR_ANNOTATION))), [author; 3]);
+        world.ask(json!({"metadata": {"annotations": {RESTORE_AUTHOR.key: "a:key:k1"}}, "spec": {"restore": {"id": id, "at": "7"}}}));
+        assert_eq!(Vec::from_iter(world.replicas().iter().map(|replica| replica.annotation(RESTORE_AUTHOR.key))), [author; 3]);
     }
 }

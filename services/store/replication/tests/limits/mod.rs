@@ -1,10 +1,9 @@
 //! History, quota and disk limits, and groups of mixed builds. Time is virtual.
 
-use std::sync::Weak;
 
 use bytes::Bytes;
 use wheelhouse_mvcc::{DeleteRange, KeyRange, Op, OpOutcome, Range};
-use wheelhouse_replication::{FormatLevel, FrameReceiver, MAX_FRAME_BYTES, MemoryTransport, NotSent, PeerTransport};
+use wheelhouse_replication::MAX_FRAME_BYTES;
 use wheelhouse_store::{CommitError, WatchError};
 
 use super::*;

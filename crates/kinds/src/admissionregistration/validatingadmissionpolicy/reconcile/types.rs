@@ -28,7 +28,9 @@ pub fn of_custom_resource(view: &View, group: &str, version: &str, plural: &str)
     let record = view.record(&DEFINITIONS, &Key::cluster(format!("{plural}.{group}")))?;
     let summary = Summary::of(record)?;
     let at = summary.spec.versions.iter().position(|defined| defined.served && defined.name == version)?;
-    let Type::Object(root) = rules::root_type(&record.value()["spec"]["versions"][at]["schema"]["openAPIV3Schema"])? else { return None };
+    let Type::Object(root) = rules::root_type(view.minor(), &record.value()["spec"]["versions"][at]["schema"]["openAPIV3Schema"])? else {
+        return None;
+    };
     // Unlike a CRD's own rules, a policy sees all of the metadata, as in any built-in kind.
     let (_, Type::Object(builtin)) = of_resource(view.minor(), "", "v1", "configmaps")? else { return None };
     let mut fields = root.fields.clone();

@@ -24,14 +24,14 @@ const REASONS: [(&str, Reason); 4] = [
     ("FieldValueRequired", Reason::Required),
 ];
 
-/// Compiles the rules of a whole schema. `path` is where the definition has it. A rule with a type or cost error is reported and
-/// still compiled, so that it stays in force in a stored definition.
-pub fn compile(props: &Value, path: &Path<'_>, errors: &mut ErrorList) -> Rules {
-    compile_in(Minor::UNRECORDED, props, path, errors)
+/// For rules whose errors are reported elsewhere. The compiled rules are the same in every minor.
+pub fn compile_unchecked(props: &Value, path: &Path<'_>) -> Rules {
+    compile(Minor::NEWEST, props, path, &mut ErrorList::new())
 }
 
-/// [`compile`] with the cost estimates of a given minor. The rules themselves are the same in all.
-pub fn compile_in(minor: Minor, props: &Value, path: &Path<'_>, errors: &mut ErrorList) -> Rules {
+/// Compiles the rules of a whole schema. `path` is where the definition has it. A rule with a type or cost error is reported and
+/// still compiled, so that it stays in force in a stored definition. `minor` decides only the cost estimates.
+pub fn compile(minor: Minor, props: &Value, path: &Path<'_>, errors: &mut ErrorList) -> Rules {
     let mut compiler = Compiler { minor, total: 0, costs: Vec::new() };
     let place = Place { is_root: true, cardinality: Some(1), fixed: None };
     let node = compiler.node(props, None, path, &place, errors);
@@ -75,7 +75,7 @@ impl Compiler {
     ) -> Option<Node> {
         let mut node = Node::default();
         let rules = props[RULES].as_array().map(Vec::as_slice).unwrap_or_default();
-        let own = if declared.is_none() && !rules.is_empty() { Declaration::new_in(self.minor, props, place.is_root) } else { None };
+        let own = if declared.is_none() && !rules.is_empty() { Declaration::new(self.minor, props, place.is_root) } else { None };
         let declared = declared.or(own.as_ref());
         if !rules.is_empty() {
             let path = path.child(RULES);

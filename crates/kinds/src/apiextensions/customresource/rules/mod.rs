@@ -20,11 +20,11 @@ use std::sync::Arc;
 
 use wheelhouse_cel::Program;
 
-pub use compile::{compile, compile_in};
+pub use compile::{compile, compile_unchecked};
 
 /// The CEL type of a custom resource with this `openAPIV3Schema`.
-pub(crate) fn root_type(props: &serde_json::Value) -> Option<wheelhouse_cel::check::Type> {
-    types::Declaration::new(props, true).map(|declaration| declaration.of)
+pub(crate) fn root_type(minor: wheelhouse_schema::Minor, props: &serde_json::Value) -> Option<wheelhouse_cel::check::Type> {
+    types::Declaration::new(minor, props, true).map(|declaration| declaration.of)
 }
 
 /// The rules of one version's schema.

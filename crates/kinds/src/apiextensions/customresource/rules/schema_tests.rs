@@ -11,7 +11,8 @@ use super::types::Declaration;
 fn errors(mut schema: Value, rule: Value, spec: Value) -> (String, String) {
     schema["x-kubernetes-validations"] = json!([rule]);
     let mut errors = ErrorList::new();
-    let rules = compile(&json!({"type": "object", "properties": {"spec": schema}}), &Path::new("schema"), &mut errors);
+    let rules =
+        compile(wheelhouse_schema::Minor::UNRECORDED, &json!({"type": "object", "properties": {"spec": schema}}), &Path::new("schema"), &mut errors);
     (errors.aggregate(), ErrorList::from(rules.check(&json!({"spec": spec}), None).errors).aggregate())
 }
 
@@ -32,7 +33,7 @@ fn estimates_equal_those_of_kubernetes() {
         "amount": {"x-kubernetes-int-or-string": true, "maxLength": 25},
         "timeout": {"type": "string", "format": "duration"},
     }});
-    let of = Declaration::new(&schema, false).unwrap().of;
+    let of = Declaration::new(wheelhouse_schema::Minor::UNRECORDED, &schema, false).unwrap().of;
     let environment = Environment::default().with("self", of.clone()).with_schema(of);
     for (source, cost) in [
         ("'%d'.format([self.amount])", 13),
@@ -155,7 +156,7 @@ fn rule_over_the_cost_limit_of_one_call_is_cancelled() {
 fn long_messages_are_limited_without_hiding_an_error() {
     let item = json!({"type": "integer", "x-kubernetes-validations": [{"rule": "self > 0", "message": "m".repeat(100_000)}]});
     let schema = json!({"type": "object", "properties": {"list": {"type": "array", "items": item}, "single": item}});
-    let rules = compile(&schema, &Path::new("schema"), &mut ErrorList::new());
+    let rules = compile(wheelhouse_schema::Minor::UNRECORDED, &schema, &Path::new("schema"), &mut ErrorList::new());
     let object = |single: i32| json!({"list": vec![0; 1000], "single": single});
     assert_eq!(rules.check(&object(1), None).errors.len(), 11);
     let update = rules.check(&object(0), Some(&object(1)));

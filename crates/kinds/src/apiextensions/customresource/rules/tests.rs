@@ -34,7 +34,7 @@ fn schema() -> Value {
 
 fn compiled() -> Rules {
     let mut errors = ErrorList::new();
-    let rules = compile(&schema(), &Path::new("schema"), &mut errors);
+    let rules = compile(wheelhouse_schema::Minor::UNRECORDED, &schema(), &Path::new("schema"), &mut errors);
     assert!(errors.is_empty(), "{}", errors.aggregate());
     rules
 }
@@ -110,7 +110,7 @@ fn faults(rule: Value) -> Vec<String> {
     let schema = json!({"type": "object", "properties": {"spec": {"type": "object",
         "properties": {"a": {"type": "integer"}, "l": {"type": "array", "items": {"type": "string"}}}, "x-kubernetes-validations": [rule]}}});
     let mut errors = ErrorList::new();
-    compile(&schema, &Path::new("s"), &mut errors);
+    compile(wheelhouse_schema::Minor::UNRECORDED, &schema, &Path::new("s"), &mut errors);
     errors.iter().map(|e| format!("{}: {}", e.field.replace("s.properties[spec].x-kubernetes-validations[0].", ""), e.body())).collect()
 }
 

@@ -36,11 +36,7 @@ pub struct Declaration<'s> {
 
 impl<'s> Declaration<'s> {
     /// `None` for a schema without a type, which rules cannot see.
-    pub fn new(props: &'s Value, is_root: bool) -> Option<Self> {
-        Self::new_in(Minor::UNRECORDED, props, is_root)
-    }
-
-    pub fn new_in(minor: Minor, props: &'s Value, is_root: bool) -> Option<Self> {
+    pub fn new(minor: Minor, props: &'s Value, is_root: bool) -> Option<Self> {
         if props["x-kubernetes-int-or-string"] == true {
             return Some(Self::leaf(Type::Bounded(Arc::new(Type::Dyn), Size(max_length(props).unwrap_or(MAX_CONTENT))), 1, None));
         }
@@ -78,7 +74,7 @@ impl<'s> Declaration<'s> {
     }
 
     fn list(minor: Minor, props: &'s Value) -> Option<Self> {
-        let items = Self::new_in(minor, &props["items"], false)?;
+        let items = Self::new(minor, &props["items"], false)?;
         let size = limit(props, "maxItems").unwrap_or(MAX_CONTENT / (items.min_bytes + 1));
         let shape = match props["x-kubernetes-list-type"].as_str() {
             Some("set" | "map") => {
@@ -92,7 +88,7 @@ impl<'s> Declaration<'s> {
     }
 
     fn map(minor: Minor, props: &'s Value) -> Option<Self> {
-        let values = Self::new_in(minor, &props["additionalProperties"], false)?;
+        let values = Self::new(minor, &props["additionalProperties"], false)?;
         // A key with its quotes, the colon and the comma.
         let size = limit(props, "maxProperties").unwrap_or(MAX_CONTENT / (values.min_bytes + 6));
         // A schema cannot limit the length of keys, and Kubernetes counts them as empty.
@@ -103,7 +99,7 @@ impl<'s> Declaration<'s> {
 
     fn object(minor: Minor, props: &'s Value, is_resource: bool) -> Self {
         let declared = || props["properties"].as_object().into_iter().flatten();
-        let properties: BTreeMap<_, _> = declared().filter_map(|(name, field)| Some((name.as_str(), Self::new_in(minor, field, false)?))).collect();
+        let properties: BTreeMap<_, _> = declared().filter_map(|(name, field)| Some((name.as_str(), Self::new(minor, field, false)?))).collect();
         let mut fields: BTreeMap<_, _> = properties.iter().filter_map(|(name, field)| Some((names::escape(name)?, field.of.clone()))).collect();
         if is_resource && !declares_resource_fields(&props["properties"]) {
             let text = || Type::String(Size(MAX_CONTENT));

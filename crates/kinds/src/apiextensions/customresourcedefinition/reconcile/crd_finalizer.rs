@@ -51,7 +51,7 @@ impl Reconciler for CrdFinalizer {
         }
         let Some(definition) = Summary::of(record) else { return plan };
         let resource = ResourceName { group: definition.spec.group.clone().into(), plural: definition.spec.names.plural.clone().into() };
-        let overlaps = builtin::owns_storage_in(view.minor(), &resource.group, &resource.plural);
+        let overlaps = builtin::owns_storage(view.minor(), &resource.group, &resource.plural);
         let objects: Vec<_> = if overlaps { Vec::new() } else { view.records(&resource, None).collect() };
         let refusal = cx.failure.filter(|failure| failure.resource == resource && failure.is_refusal());
         let cause = format!("could not issue all deletes: {}", refusal.map_or("", |failure| failure.message.as_str()));

@@ -21,7 +21,6 @@ pub const SOURCE_KIND: &str = "VolumeCopy";
 /// As text: `CLUSTER.VOLUME.REPOSITORY.NUMBER`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
-#[non_exhaustive]
 pub struct CopyId {
     pub cluster: ClusterId,
     pub volume: String,

@@ -39,7 +39,6 @@ const MAX_MESSAGE_CHARS: usize = 600;
 
 /// How a claim's volume is copied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Mode {
     /// Its pods are paused, so that the copy is what a power cut would have left.
     Paused,
@@ -53,7 +52,6 @@ pub enum Mode {
 /// The copies of one volume. Orders are numbered, and one is open while `ended < ordered`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Copies {
     pub ordered: u64,
     pub ended: u64,
@@ -77,7 +75,6 @@ pub struct Copies {
 /// A complete copy.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct VolumeCopy {
     pub id: CopyId,
     /// When the volume had these files.
@@ -90,7 +87,6 @@ pub struct VolumeCopy {
 
 /// A node-disk volume that is bound to a claim.
 #[derive(Clone, Debug, PartialEq)]
-#[non_exhaustive]
 pub struct Volume {
     pub name: String,
     pub resource_version: String,

@@ -29,7 +29,6 @@ pub const MAX_FILE_BYTES: usize = 64 << 20;
 /// Permission to upload one copy.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Ticket {
     pub order: u64,
     pub password: String,
@@ -41,7 +40,6 @@ pub struct Ticket {
 
 /// The result of an order.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Report {
     pub order: u64,
     pub result: Result<Done, String>,
@@ -50,7 +48,6 @@ pub struct Report {
 /// A copy that restic has uploaded.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Done {
     /// Its snapshot, and the keys and indexes that restic has used, such as `index/ID`.
     pub files: Vec<String>,
@@ -63,7 +60,6 @@ pub struct Done {
 
 /// Permission to download one copy.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Source {
     pub password: String,
     pub snapshot: String,
@@ -72,7 +68,6 @@ pub struct Source {
 
 /// An entry of a listing, as in version 2 of restic's REST protocol.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Listed {
     pub name: String,
     pub size: u64,

@@ -69,7 +69,6 @@ impl<T: SettingType> Typed<T> {
 
 /// One setting of a cluster, for code that treats all settings alike.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Setting {
     /// In camel case. Stored objects have it, so it never changes.
     pub name: &'static str,
@@ -95,7 +94,6 @@ pub struct Setting {
 
 /// The JSON type of a setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Shape {
     /// A boolean.
     Switch,

@@ -20,7 +20,6 @@ const SERVICE_PREFIXES: RangeInclusive<u8> = 64..=120;
 pub struct Ipv6Cidrs(pub Option<Ipv6Ranges>);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Ipv6Ranges {
     pub pods: IpNet,
     pub services: IpNet,

@@ -6,7 +6,6 @@ use super::{Choice, SettingType};
 
 /// The scoring strategy of the scheduler's plugin `NodeResourcesFit`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Scoring {
     /// Spreads pods over the nodes.
     #[default]
@@ -21,7 +20,6 @@ impl Choice for Scoring {
 
 /// What a maintenance window may upgrade.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum AutoUpgrade {
     Agents,
     Version,
@@ -33,7 +31,6 @@ impl Choice for AutoUpgrade {
 
 /// Whether pod traffic between nodes goes through WireGuard. A stricter value is greater.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum PodEncryption {
     #[default]
     Off,

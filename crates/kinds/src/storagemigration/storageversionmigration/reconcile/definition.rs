@@ -52,7 +52,7 @@ pub fn end(migration: &StorageVersionMigration, ending: Ending, view: &View, now
 fn find<'a>(migration: &StorageVersionMigration, view: &'a View) -> Option<&'a Record> {
     let resource = &migration.spec.resource;
     let record = view.record(&DEFINITIONS, &Key::cluster(resource.to_string()))?;
-    (!builtin::owns_storage_in(view.minor(), &resource.group, &resource.resource)).then_some(&**record)
+    (!builtin::owns_storage(view.minor(), &resource.group, &resource.resource)).then_some(&**record)
 }
 
 fn patch(record: &Record, [status, reason, message]: [&str; 3], stored: Option<&str>, now: Timestamp) -> Option<Operation> {

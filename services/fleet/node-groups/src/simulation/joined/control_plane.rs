@@ -79,8 +79,8 @@ static COMMON: LazyLock<Common> = LazyLock::new(|| {
     let leaf = Leaf { subject: Subject::new("jane", &["system:masters"]), alt_names: Vec::new(), usage: Usage::Client, validity };
     let signing = SigningKey::from_pem(key.to_pem().as_bytes()).unwrap();
     Common {
-        shared: Shared::new(Catalogue::new(Registry::new(Profile::Tenant))),
-        registry: Arc::new(Registry::new(Profile::Tenant)),
+        shared: Shared::new(Catalogue::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED))),
+        registry: Arc::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED)),
         issuer: Issuer { url: "https://kubernetes.default.svc".into(), audiences: Vec::new(), signing, retired: Vec::new() },
         user: authority.issue(&leaf, &key.public_key_der()).unwrap(),
         authority: authority.certificate_der().to_vec(),

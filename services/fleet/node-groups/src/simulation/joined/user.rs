@@ -205,7 +205,7 @@ impl Site {
         self.oracle.tell(if starts { "the user starts a roll" } else { "the user cancels any roll" });
         self.records.edit(&self.key, |group| {
             let value = if starts { roll::request(group) } else { String::new() };
-            group.metadata.annotations.get_or_insert_default().insert(roll::ANNOTATION.to_owned(), value);
+            group.metadata.annotations.get_or_insert_default().insert(wheelhouse_kinds::fleet::annotations::ROLL.key.to_owned(), value);
         });
     }
 
