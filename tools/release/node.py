@@ -1,4 +1,4 @@
-"""A node's agent, for the sample's deleted volume. It changes the network's rules, so it runs only inside tools/isolate."""
+"""A node's agent, for the sample's volumes. It changes the network's rules, so it runs only inside tools/isolate."""
 
 import contextlib
 import json
@@ -18,9 +18,9 @@ UNSHARE = ("unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-pro
 
 
 @contextlib.contextmanager
-def joined(service: Service, cluster: str) -> Iterator[Path]:
+def joined(service: Service, cluster: str, folder: str) -> Iterator[Path]:
     """Yields the directory of the node's volumes, which is all that stays of its files. A taint keeps pods away."""
-    state = service.folder / "node"
+    state = service.folder / folder
     state.mkdir()
     cgroup = service.folder.name
     join = json.loads(service.wheelhouse("node-token", "create", cluster, "--ttl=24h", "--output=json"))["joinCommand"].split()[1:]

@@ -1,6 +1,7 @@
 """Fills a new service with the data that tests/released/README.md describes."""
 
 import json
+import shutil
 from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
@@ -16,13 +17,22 @@ POLICY = {
     "kind": "Policy",
     "rules": [{"level": "Request", "resources": [{"group": "", "resources": ["configmaps"]}]}, {"level": "Metadata"}],
 }
+SETTINGS = (
+    "autoUpgrade=agents",
+    "eventTTL=2h",
+    "machineMaxAge=30d",
+    "maintenanceWindow=Sat 02:00-06:00 Europe/Berlin",
+    "podEncryption=preferred",
+    "schedulerScoring=MostAllocated",
+)
 # Three of the Deployment, one of the StatefulSet and one of the Job.
 PODS = 5
 # Without a pod, only the annotation selects a node.
+SELECTED = {"volume.kubernetes.io/selected-node": node.NAME}
 CLAIM = {
     "apiVersion": "v1",
     "kind": "PersistentVolumeClaim",
-    "metadata": {"name": "files", "annotations": {"volume.kubernetes.io/selected-node": node.NAME}},
+    "metadata": {"name": "files", "annotations": SELECTED},
     "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}},
 }
 
@@ -49,9 +59,10 @@ def fill(service: Service) -> None:
     service.wheelhouse("key", "rotate", shop, "data", "--wait", "--kubeconfig=data/system.kubeconfig")
     service.wheelhouse("cluster", "get", "shop", "--wait")
     add_upgraded_cluster(service)
-    with node.joined(service, "shop") as volumes:
+    with node.joined(service, "shop", "node") as volumes:
         add_settings(service)
         add_deleted_volume(service, volumes)
+    add_cluster_with_settings(service)
     key = json.loads(service.wheelhouse("api-key", "create", "--role=viewer", "--output=json"))["key"]
     (service.folder / "viewer.key").write_text(f"{key}\n")
     for verb in ("create", "delete"):
@@ -67,6 +78,25 @@ def add_upgraded_cluster(service: Service) -> None:
     service.wheelhouse("cluster", "allow", "newer", "203.0.113.0/24")
     (service.folder / "policy.yaml").write_text(json.dumps(POLICY))
     service.wheelhouse("cluster", "audit-policy", "newer", "--file=policy.yaml")
+
+
+def add_cluster_with_settings(service: Service) -> None:
+    """Settings, a window, a reservation, and the copy of a volume whose node is gone."""
+    service.wheelhouse("cluster", "create", "later", "--dual-stack", "--set=volumeBackups=6h", "--wait")
+    (service.folder / "later.kubeconfig").write_text(service.wheelhouse("cluster", "kubeconfig", "later"))
+    with node.joined(service, "later", "lost-node") as volumes:
+        claim = CLAIM | {"metadata": {"name": "data-db-0", "annotations": SELECTED}}
+        service.kubectl("later", "create", "--filename=-", text=json.dumps(claim))
+        service.kubectl("later", "wait", "--for=jsonpath={.status.phase}=Bound", "persistentvolumeclaim/data-db-0", "--timeout=3m")
+        (volumes / service.kubectl("later", "get", "persistentvolumeclaim/data-db-0", "--output=jsonpath={.spec.volumeName}") / "table").write_text("rows\n")
+        service.wheelhouse("cluster", "backup-volumes", "later", "--wait")
+    shutil.rmtree(volumes.parent)
+    service.kubectl("later", "delete", "node", node.NAME)
+    service.wheelhouse("cluster", "settings", "later", *SETTINGS)
+    rows = service.wheelhouse("cluster", "settings", "later").splitlines()[1:]
+    (service.folder / "later.settings").write_text("".join(" ".join(row.split()[:2]) + "\n" for row in rows))
+    account = json.loads(service.wheelhouse("account", "show", "--output=json"))["id"]
+    service.kubectl("data/system", "annotate", "cluster/later", f"--namespace=tenant-{account}", "settings.fleet.wheelhouse.dev/reservedMemory=128Mi")
 
 
 def add_revoked_token(service: Service) -> None:

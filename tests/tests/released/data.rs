@@ -7,7 +7,7 @@ use wheelhouse_tests::until;
 
 use super::clients::Kubectl;
 use super::saved::{Saved, TIMEOUT};
-use super::{BEFORE_0_3, BEFORE_0_4, releases};
+use super::{is_since, releases};
 
 /// The kinds in `objects.txt`.
 const KINDS: &str = "all,configmaps,secrets,persistentvolumeclaims,gadgets";
@@ -21,12 +21,13 @@ fn data_of_every_release_is_served_unchanged() {
     for version in releases() {
         eprintln!("release {version}");
         let mut saved = Saved::unpack(&version);
-        let has_newer = !BEFORE_0_3.contains(&version.as_str());
+        let [has_newer, has_later] = ["0.3.0", "0.5.0"].map(|first| is_since(&version, first));
         if version != FIRST {
-            archive_opens_with_the_recovery_key(&saved, 4 + usize::from(has_newer));
+            archive_opens_with_the_recovery_key(&saved, 4 + usize::from(has_newer) + usize::from(has_later));
         }
         saved.start();
         let shop = saved.kubectl("shop");
+        assert_eq!(saved.wheelhouse(&["level", "show", "-o", "json"]).json()["level"], env!("CARGO_PKG_VERSION"), "`up` raises the level");
         api_key_shows_the_tenant(&saved);
         wait_for_controllers(&shop, 0);
         objects_are_the_same(&saved, &shop);
@@ -42,8 +43,11 @@ fn data_of_every_release_is_served_unchanged() {
         if has_newer {
             super::since_0_3::additions_are_kept(&version, &saved, &shop);
         }
-        if !BEFORE_0_4.contains(&version.as_str()) {
+        if is_since(&version, "0.4.0") {
             super::since_0_4::additions_are_kept(&saved, &shop);
+        }
+        if has_later {
+            super::since_0_5::additions_are_kept(&saved);
         }
         cluster_is_upgraded_and_rolled_back(&saved, &shop);
     }

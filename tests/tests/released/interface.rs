@@ -1,8 +1,9 @@
-//! Commands, flags, environment variables, routes and fields are added, and never removed.
+//! Commands, flags, environment variables, routes and fields go only if a release's notes say so, with the upgrade step.
 
 use std::collections::BTreeSet;
 use std::process::Command;
 
+use wheelhouse_test_support::{announced_breaks, is_announced};
 use wheelhouse_tests::{Ran, Service, binary};
 
 use super::{in_checkout, releases, saved_file};
@@ -11,11 +12,12 @@ use super::{in_checkout, releases, saved_file};
 fn interface_of_every_release_is_still_offered() {
     let listed = list_this_build();
     let offered: BTreeSet<&str> = listed.lines().collect();
+    let breaks = announced_breaks();
     for version in releases() {
         let released = std::fs::read_to_string(saved_file(&version, "interface")).expect("the release has an interface list");
         assert!(released.lines().any(|line| line == "wheelhouse up"), "the list of {version} is incomplete");
-        let missing: Vec<&str> = released.lines().filter(|line| !offered.contains(line)).collect();
-        assert!(missing.is_empty(), "release {version} offers these, and this build does not: {missing:#?}");
+        let missing: Vec<&str> = released.lines().filter(|line| !offered.contains(line) && !is_announced(line, &breaks)).collect();
+        assert!(missing.is_empty(), "release {version} offers these, this build does not, and no notes list them under \"Removed\": {missing:#?}");
     }
 }
 

@@ -7,21 +7,23 @@ mod roles;
 mod saved;
 mod since_0_3;
 mod since_0_4;
+mod since_0_5;
 mod time;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+
+use wheelhouse_base::release::Release;
 
 /// A path below the root of the repository.
 fn in_checkout(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path)
 }
 
-/// The releases without audit logs, roles and a second minor.
-const BEFORE_0_3: [&str; 2] = ["0.1.0", "0.2.0"];
-
-/// The releases without revoked tokens, settings by name and deleted volumes.
-const BEFORE_0_4: [&str; 3] = ["0.1.0", "0.2.0", "0.3.0"];
+/// Whether the data of `version` has what the sample has had since the release `first`.
+fn is_since(version: &str, first: &str) -> bool {
+    Release::parse(version) >= Release::parse(first)
+}
 
 fn saved_file(version: &str, extension: &str) -> PathBuf {
     in_checkout(&format!("tests/released/{version}.{extension}"))
