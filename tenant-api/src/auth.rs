@@ -107,6 +107,8 @@ const OWN_ACCOUNT: &str = "/v1/tenants/me";
 pub struct Caller {
     pub tenant: Tenant,
     client: Client,
+    /// Acts as the tenant API itself.
+    pub(crate) system: Client,
     key: KeyId,
     stored: ApiKey,
     user: String,
@@ -173,7 +175,7 @@ impl Caller {
         let client = impersonate(app.system.clone(), tenant.name())?;
         let user = if stored.is_login() { stored.spec.user.clone() } else { format!("key:{}", key.id) };
         let settings_revision = version_of(&settings);
-        let caller = Self { tenant, client, key: key.clone(), stored, user, grants, settings_revision, address: None };
+        let caller = Self { tenant, client, system: app.system.clone(), key: key.clone(), stored, user, grants, settings_revision, address: None };
         if is_first_in_a_while {
             caller.record_use(now).await;
         }

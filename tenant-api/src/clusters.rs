@@ -80,6 +80,7 @@ pub(crate) fn sign(caller: &Caller, fields: &Value, object: &mut Value) {
 pub(crate) async fn submit(caller: &Caller, name: &str, spec: Value, idempotency: &Idempotency) -> Result<Cluster, Problem> {
     record::about_cluster(name);
     caller.require(Role::Admin, name)?;
+    crate::level::require(&caller.system, &spec).await?;
     let mut object = json!({
         "apiVersion": fleet::API_VERSION, "kind": "Cluster",
         "metadata": {"name": name, "namespace": caller.namespace(), "finalizers": [fleet::cluster::FINALIZER]},
@@ -200,6 +201,7 @@ pub(crate) async fn patch_spec(caller: &Caller, name: &str, spec: Value) -> Resu
         return Err(Problem::bad_request("the patch is empty; set `replicas` or `suspended`, or `deletionProtection`, or `additionalPodCIDRs`"));
     }
     let before = find(caller, name).await?.fields();
+    crate::level::require(&caller.system, &spec).await?;
     let mut patch = settings::merge_patch(&spec);
     sign(caller, &spec, &mut patch);
     let patched = caller.clusters().patch::<Cluster>(name, "", PatchKind::Merge, "", &patch).await;

@@ -30,6 +30,7 @@ mod host_routes;
 mod idempotency;
 mod kubeconfigs;
 mod kubernetes;
+mod level;
 mod limits;
 mod logs;
 mod maintenance;

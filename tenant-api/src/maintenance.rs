@@ -74,7 +74,8 @@ async fn preview_version(caller: &Caller, cluster: &Cluster, times: [Timestamp; 
     let name = format!("{}.{}", UPGRADE_DUE.to_ascii_lowercase(), cluster.name());
     let notice = caller.objects(notification::PLURAL).find::<Notification>(&name).await;
     let notice = notice.map_err(|error| Problem::from_client("notification", &name, &error))?;
-    Ok(plan::version(cluster, notice.as_ref(), &versions::offered(), "", times).map(|order| plan::describe_upgrade(&order)))
+    Ok(plan::version(cluster, notice.as_ref(), crate::level::for_minors(&caller.system).await?, "", times)
+        .map(|order| plan::describe_upgrade(&order)))
 }
 
 async fn preview_machines(caller: &Caller, cluster: &Cluster, opens: i64) -> Result<Preview, Problem> {

@@ -18,12 +18,7 @@ pub async fn list(State(app): State<App>, _: Caller) -> Json<Versions> {
 
 /// The offered versions, oldest first.
 pub(crate) fn described(app: &App) -> Vec<Version> {
-    offered().into_iter().map(|minor| describe(minor, app.today())).collect()
-}
-
-/// The minors that a cluster may have.
-pub(crate) fn offered() -> Vec<Minor> {
-    Minor::all().collect()
+    Minor::all().map(|minor| describe(minor, app.today())).collect()
 }
 
 /// Parses the version in the request's `field`. The `v` is optional.

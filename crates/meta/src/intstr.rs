@@ -66,7 +66,6 @@ impl fmt::Display for IntOrString {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
 
     #[test]
     fn percentages_scale() {

@@ -8,7 +8,6 @@ use wheelhouse_base::Timestamp;
 use crate::duration::human_duration;
 use crate::field::{FieldError, Path};
 use crate::selector::LabelSelector;
-use crate::time;
 
 /// The cell of an empty list, map or name.
 pub const NONE: &str = "<none>";

@@ -12,6 +12,7 @@ use wheelhouse_base::{Timestamp, fnv, rfc3339};
 use wheelhouse_kinds::fleet::cluster::settings::table::{AUTO_UPGRADE, MACHINE_MAX_AGE, MAINTENANCE_PAUSED_UNTIL, MAINTENANCE_WINDOW};
 use wheelhouse_kinds::fleet::cluster::settings::{AutoUpgrade, Occurrence};
 use wheelhouse_kinds::fleet::cluster::upgrade::{self, Direction, Minor, Upgrade};
+use wheelhouse_kinds::fleet::level::ServiceLevel;
 use wheelhouse_kinds::fleet::{Annotation, Cluster, NodeGroup, Notification, annotations};
 use wheelhouse_kinds::time::timestamp;
 
@@ -159,7 +160,13 @@ pub fn announcement(cluster: &Cluster) -> Option<Announcement> {
 }
 
 /// `notice` is the cluster's notification of the type [`UPGRADE_DUE`]. A preview passes the window's start as `at`.
-pub fn version(cluster: &Cluster, notice: Option<&Notification>, offered: &[Minor], id: &str, [now, at]: [Timestamp; 2]) -> Result<Upgrade, String> {
+pub fn version(
+    cluster: &Cluster,
+    notice: Option<&Notification>,
+    level: ServiceLevel,
+    id: &str,
+    [now, at]: [Timestamp; 2],
+) -> Result<Upgrade, String> {
     let announced = announcement(cluster).ok_or_else(|| format!("{} is not below the default version", cluster.spec.version))?;
     if at < announced.due {
         return Err(format!("{} is supported until {}", announced.from, releases::deprecated_on(announced.from)));
@@ -179,7 +186,7 @@ pub fn version(cluster: &Cluster, notice: Option<&Notification>, offered: &[Mino
     if cluster.pending_upgrade().is_some() {
         return Err("another change of version is running".to_owned());
     }
-    upgrade::decide(cluster, Direction::Upgrade(None), false, id, offered, at).map_err(|refusal| refusal.to_string())
+    upgrade::decide(cluster, Direction::Upgrade(None), false, id, level, at).map_err(|refusal| refusal.to_string())
 }
 
 pub fn describe_upgrade(order: &Upgrade) -> String {

@@ -164,6 +164,13 @@ pub enum Command {
         #[command(subcommand)]
         command: Host,
     },
+    /// Show, raise or hold the level that decides when a new release's features are allowed (operators only).
+    Level {
+        #[command(flatten)]
+        system: crate::system::System,
+        #[command(subcommand)]
+        command: crate::commands::level::Command,
+    },
     /// Test and run drivers, which create node groups' machines anywhere (operators only).
     Driver {
         #[command(subcommand)]

@@ -66,6 +66,7 @@ fn needs_login(command: &Command) -> bool {
         | Command::Tenant { .. }
         | Command::Key { .. }
         | Command::OperatorKey { .. }
+        | Command::Level { .. }
         | Command::Host { .. } => false,
         _ => true,
     }
@@ -115,6 +116,7 @@ async fn dispatch(args: Args) -> Result<(), CliError> {
         Command::Notification { command } => commands::notification::run(&connection, output, command).await,
         Command::Member { command } => commands::member::run(&connection, output, command).await,
         Command::Driver { command } => commands::driver::run(output, command).await,
+        Command::Level { system, command } => commands::level::run(&system, output, command).await,
         Command::Host { system, command } => commands::host::run(&system, output, command).await,
     }
 }

@@ -17,7 +17,7 @@ pub fn all(minor: Minor, ca: &str) -> Vec<Arc<dyn AnyReconciler>> {
 /// The names of the controllers of every minor, each once.
 pub fn names() -> Vec<&'static str> {
     let mut seen = HashSet::new();
-    Minor::all(Minor::UNRECORDED).flat_map(|minor| all(minor, "")).map(|controller| controller.name()).filter(|name| seen.insert(*name)).collect()
+    Minor::all().flat_map(|minor| all(minor, "")).map(|controller| controller.name()).filter(|name| seen.insert(*name)).collect()
 }
 
 /// The controllers of a cluster of `minor`, in no particular order. `ca` is the PEM of the cluster's CA, `pods` allocates from its pod range, and a node that is

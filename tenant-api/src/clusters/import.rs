@@ -68,6 +68,8 @@ pub async fn create(State(app): State<App>, caller: Caller, sent: Sent<ImportReq
     clusters::expiry::add_maximum(&app, &caller, &mut fields)?;
     wheelhouse_meta::patch::merge_value(&mut object, fleet::cluster::settings::merge_patch(&fields));
     clusters::sign(&caller, &fields, &mut object);
+    fields["version"] = version.into();
+    crate::level::require(&app.system, &fields).await?;
     crate::record::about_cluster(&request.name);
     // The cluster of an earlier attempt counts against the quota, so a creation can fail with either error.
     let cluster: Cluster = match caller.clusters().create(&object).await {

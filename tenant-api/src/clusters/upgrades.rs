@@ -16,6 +16,7 @@ use wheelhouse_client::PatchKind;
 use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_kinds::fleet::annotations::{DECLARED_VERSION, UPGRADES};
 use wheelhouse_kinds::fleet::cluster::upgrade::{self, Direction, Refusal, Report, Severity, Upgrade, UpgradePhase};
+use wheelhouse_kinds::fleet::level::ServiceLevel;
 use wheelhouse_meta::field::FieldErrorKind;
 use wheelhouse_schema::Minor;
 use wheelhouse_tenant_types::{self as types, UpgradeRequest, UpgradeResult, maintenance_plan};
@@ -88,7 +89,7 @@ pub async fn run(
 /// A request that the rules allow, with the cluster's findings.
 pub struct Checked {
     wish: Wish,
-    offered: Vec<Minor>,
+    level: ServiceLevel,
     /// `None` if the cluster has the version already.
     order: Option<Upgrade>,
     /// `None` unless the order is new.
@@ -99,8 +100,8 @@ pub struct Checked {
 pub async fn check(app: &App, caller: &Caller, cluster: &Cluster, way: Way, request: &UpgradeRequest, id: String) -> Result<Checked, Problem> {
     let to = request.to.as_deref().map(|to| versions::minor("to", to)).transpose()?;
     let wish = Wish { id, way, to, force: request.force };
-    let offered = versions::offered();
-    let order = wish.decide(cluster, &offered, app.clock.now())?;
+    let level = crate::level::for_minors(&app.system).await?;
+    let order = wish.decide(cluster, level, app.clock.now())?;
     if let Some(order) = &order {
         let command = if way == Way::Upgrade { "upgrade" } else { "rollback" };
         record::describe(format!("{}{command} from {} to {}", if order.force { "forced " } else { "" }, order.from, order.to));
@@ -112,7 +113,7 @@ pub async fn check(app: &App, caller: &Caller, cluster: &Cluster, way: Way, requ
         }
         None => None,
     };
-    Ok(Checked { wish, offered, order, report })
+    Ok(Checked { wish, level, order, report })
 }
 
 impl Checked {
@@ -136,7 +137,7 @@ impl Checked {
         let Some(checked) = &self.order else { return Ok(cluster) };
         let mut attempt = 1;
         loop {
-            let Some(order) = self.wish.decide(&cluster, &self.offered, app.clock.now())? else { return Ok(cluster) };
+            let Some(order) = self.wish.decide(&cluster, self.level, app.clock.now())? else { return Ok(cluster) };
             let is_stored = cluster.spec.upgrade.as_ref() == Some(&order);
             if order.from != checked.from || cluster.uid() != uid || (self.report.is_none() && !is_stored) {
                 return Err(Problem::conflict(format!("cluster {name:?} changed during the check; look at its version before you try again")));
@@ -166,7 +167,7 @@ struct Wish {
 
 impl Wish {
     /// The order for this request: the one that it got before, an equal one that is running, or a new one. `None` if there is nothing to do.
-    fn decide(&self, cluster: &Cluster, offered: &[Minor], now: Timestamp) -> Result<Option<Upgrade>, Problem> {
+    fn decide(&self, cluster: &Cluster, level: ServiceLevel, now: Timestamp) -> Result<Option<Upgrade>, Problem> {
         if let Some(earlier) = UPGRADES.items(&cluster.metadata).find_map(|entry| entry.strip_prefix(self.id.as_str())?.strip_prefix(':')) {
             return match cluster.spec.upgrade.as_ref().filter(|last| last.id == earlier) {
                 Some(last) if self.leads_to(last) && last.force == self.force && last.is_rollback() == (self.way == Way::Rollback) => {
@@ -187,7 +188,7 @@ impl Wish {
             )));
         }
         let direction = if self.way == Way::Upgrade { Direction::Upgrade(self.to) } else { Direction::Rollback };
-        let order = upgrade::decide(cluster, direction, self.force, &self.id, offered, now).map_err(|refusal| self.problem(cluster, &refusal))?;
+        let order = upgrade::decide(cluster, direction, self.force, &self.id, level, now).map_err(|refusal| self.problem(cluster, &refusal))?;
         if !self.leads_to(&order) {
             return Err(Problem::invalid("to", format!("a rollback from {} leads only to {}", order.from, order.to)));
         }
@@ -270,7 +271,7 @@ mod tests {
 
     /// The order's id and version, null, or the status of the refusal.
     fn decided(cluster: &Cluster, wish: &Wish, second: i64) -> Value {
-        match wish.decide(cluster, &Minor::all().collect::<Vec<_>>(), Timestamp::from_secs(second)) {
+        match wish.decide(cluster, ServiceLevel::NEWEST, Timestamp::from_secs(second)) {
             Ok(order) => json!(order.map(|order| format!("{} {}", order.id, order.to))),
             Err(problem) => json!(problem.status.as_u16()),
         }
@@ -316,7 +317,8 @@ mod tests {
         let refusal = |severity, force| {
             let finding = upgrade::Finding { severity, reason: "Skew".into(), object: "nodes/a".into(), message: "is too old".into() };
             let report = Report::new(Minor::OLDEST, Minor::UNRECORDED, vec![finding]);
-            let checked = Checked { wish: Wish { force, ..wish("d", Way::Upgrade, "") }, offered: Vec::new(), order: None, report: Some(report) };
+            let checked =
+                Checked { wish: Wish { force, ..wish("d", Way::Upgrade, "") }, level: ServiceLevel::NEWEST, order: None, report: Some(report) };
             checked
                 .require_unblocked("shop")
                 .err()

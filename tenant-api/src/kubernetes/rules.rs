@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use wheelhouse_kinds::fleet::cluster::settings::Setting;
-use wheelhouse_kinds::fleet::cluster::{addresses, pod_ranges};
+use wheelhouse_kinds::fleet::migration::COPIES;
 use wheelhouse_meta::patch::merge_value;
 
 use super::NAMESPACE;
@@ -108,10 +108,8 @@ fn service_part(kind: Kind, stored: &Value) -> Value {
     let mut metadata = select(&stored["metadata"], |field| LIFECYCLE.contains(&field));
     let is_setting = |key: &str| Setting::all_annotated().any(|setting| setting.annotation() == key);
     for field in ["labels", "annotations"] {
-        // The copies of the pod ranges and the addresses follow the tenant's fields.
-        metadata[field] = select(&stored["metadata"][field], |key| {
-            is_reserved(key) && key != pod_ranges::ANNOTATION && key != addresses::ANNOTATION && !is_setting(key)
-        });
+        // Every write removes the copies that earlier releases made of fields.
+        metadata[field] = select(&stored["metadata"][field], |key| is_reserved(key) && !COPIES.contains(&key) && !is_setting(key));
     }
     json!({"metadata": metadata, "spec": select(&stored["spec"], |field| !kind.has_field("spec", field))})
 }
@@ -213,7 +211,7 @@ mod tests {
     fn an_apply_may_add_a_pod_range() {
         let mut result = stored();
         result["spec"]["additionalPodCIDRs"] = json!(["10.1.0.0/16"]);
-        result["metadata"]["annotations"][pod_ranges::ANNOTATION] = "10.1.0.0/16".into();
+        result["metadata"]["annotations"][COPIES[0]] = "10.1.0.0/16".into();
         assert!(check_applied(Kind::Cluster, &result, &stored()).is_ok());
     }
 

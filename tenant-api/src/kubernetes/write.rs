@@ -271,7 +271,10 @@ async fn send_new(call: &Call, method: Method, object: &Value) -> Result<Written
 /// Checks the settings that a write changes, as the REST API does. Those in the spec need only the role that every write needs.
 async fn check_settings(call: &Call, result: &Value, current: &Value) -> Result<(), Failure> {
     let (name, changes) = (result["metadata"]["name"].as_str().unwrap_or_default(), changed_settings(result, current));
-    let checked = cluster_settings::checked(&call.app, &call.caller, name, &changes).map(drop);
+    let mut changed = json!(changes);
+    merge_value(&mut changed, select(&result["spec"], |field| call.kind == Kind::Cluster && result["spec"][field] != current["spec"][field]));
+    let allowed = crate::level::require(&call.app.system, &changed).await;
+    let checked = cluster_settings::checked(&call.app, &call.caller, name, &changes).and(allowed);
     let expires = ClusterSettings::annotated_in(result).read(&EXPIRES_AT).is_some();
     let checked = match time_to_live::maximum(&call.caller) {
         Some(most) if current.is_null() && !expires => Err(expiry::over_maximum(most)),

@@ -1,8 +1,10 @@
-//! Compares the OpenAPI document with that of the last release: a client that was generated from it must keep working.
+//! Compares the OpenAPI document with that of the last release: a client that was generated from it must keep working, unless
+//! a release's notes announce the break.
 
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
+use wheelhouse_test_support::{announced_breaks, is_announced};
 
 use super::render;
 use crate::schemas::components::resolve;
@@ -102,7 +104,8 @@ fn broken(released: &Value, current: &Value) -> Vec<String> {
 fn everything_that_was_released_is_still_offered() {
     let released: Value = serde_json::from_str(&std::fs::read_to_string(RELEASED).expect(RELEASED)).unwrap();
     assert!(released["paths"]["/v1/clusters"]["post"].is_object(), "{RELEASED} is not the tenant API's document");
-    let broken = broken(&released, render());
+    let (mut broken, breaks) = (broken(&released, render()), announced_breaks());
+    broken.retain(|line| !line.split_once(": ").is_some_and(|(_, item)| is_announced(item, &breaks)));
     assert!(broken.is_empty(), "{broken:#?}");
 }
 

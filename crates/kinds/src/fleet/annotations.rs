@@ -127,8 +127,6 @@ annotations! {
     MAX_CLUSTER_TTL: u64 = plain("fleet.wheelhouse.dev/max-cluster-ttl"), on ApiKey;
     /// The time to live, in seconds, of new clusters that ask for none.
     DEFAULT_CLUSTER_TTL: u64 = plain("fleet.wheelhouse.dev/default-cluster-ttl"), on AccountSettings;
-    /// A random value that only changes the key's `resourceVersion`, so that concurrent revocations cannot remove the last key.
-    REVOCATION_GUARD: str = string("fleet.wheelhouse.dev/revocation-guard"), on ApiKey;
     /// The name under which the cluster with this ID is being undeleted, and when that claim expires.
     UNDELETING: Value = json("fleet.wheelhouse.dev/undeleting-"), on Tenant;
 }

@@ -21,6 +21,7 @@ use wheelhouse_base::release::Release;
 use wheelhouse_schema::Minor;
 
 use super::Host;
+use super::cluster::settings::{Setting, table};
 
 /// The ConfigMap in `wheelhouse-system`.
 pub const NAME: &str = "service-level";
@@ -80,11 +81,6 @@ impl ServiceLevel {
         if needs <= self.level { Ok(()) } else { Err(NeedsLevel { what: what.to_string(), needs, level: self.level }) }
     }
 
-    /// The minors that take new clusters and upgrades, oldest first.
-    pub fn minors(&self) -> Vec<Minor> {
-        Minor::all().filter(|minor| release_of(*minor) <= self.level).collect()
-    }
-
     /// When the level rises by itself, unless an older program returns.
     pub fn rises_at(&self) -> Option<Timestamp> {
         self.upgraded_since.filter(|_| !self.held).map(|since| since.plus(ROLLBACK_PERIOD))
@@ -94,6 +90,19 @@ impl ServiceLevel {
 /// The level that a minor needs.
 pub fn release_of(minor: Minor) -> Release {
     if minor.number() <= NEWEST_MINOR_OF_PREVIOUS { Release::PREVIOUS } else { Release::CURRENT }
+}
+
+/// The one of a cluster's [fields](super::Cluster::fields) that needs the highest level, and that level. `None` if every level allows them.
+pub fn needed_by(fields: &Value) -> Option<(String, Release)> {
+    highest_need(fields, table::ALL)
+}
+
+fn highest_need(fields: &Value, settings: &[Setting]) -> Option<(String, Release)> {
+    let minor = fields["version"].as_str().and_then(|version| version.parse::<Minor>().ok());
+    let is_set = |setting: &&Setting| !fields[setting.name].is_null() && fields[setting.name] != setting.default_value();
+    let settings = settings.iter().filter(is_set).map(|setting| (format!("the setting {}", setting.name), setting.needs));
+    let all = settings.chain(minor.map(|minor| (format!("Kubernetes {minor}"), release_of(minor))));
+    all.filter(|(_, needs)| *needs > Release::PREVIOUS).max_by_key(|(_, needs)| *needs)
 }
 
 /// A program of the service that runs an earlier release than this build.
@@ -167,7 +176,19 @@ mod tests {
         assert_eq!(ServiceLevel::NEWEST.require("it", Release::CURRENT), Ok(()));
         let refusal = ServiceLevel::OLDEST.require("the setting tier", Release::CURRENT).unwrap_err().to_string();
         assert!(refusal.starts_with("the setting tier needs Wheelhouse 0.6.0, and the service is still at the level of 0.5.0"), "{refusal}");
-        assert_eq!(ServiceLevel::OLDEST.minors().into_iter().map(Minor::name).collect::<Vec<_>>(), ["v1.35", "v1.36", "v1.37"]);
+    }
+
+    #[test]
+    fn only_a_value_of_a_new_setting_needs_the_new_level() {
+        let mut settings = [table::EVENT_TTL.setting, table::DELETION_PROTECTION.setting];
+        settings[1].needs = Release::CURRENT;
+        let needs = |fields: Value| highest_need(&fields, &settings);
+        assert_eq!(needs(json!({"version": "v1.37", "eventTTL": "2h", "deletionProtection": false, "other": 1})), None);
+        assert_eq!(needs(json!({"deletionProtection": null})), None);
+        assert_eq!(
+            needs(json!({"eventTTL": "2h", "deletionProtection": true})),
+            Some(("the setting deletionProtection".to_owned(), Release::CURRENT))
+        );
     }
 
     #[test]

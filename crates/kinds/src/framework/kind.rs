@@ -427,7 +427,7 @@ impl<T: TypedKind> Typed<T> {
         object
     }
 
-    fn spec_differs(new: &Value, old: &Value) -> bool {
+    fn spec_differs(&self, new: &Value, old: &Value) -> bool {
         let old = &*semantic::comparable(self.minor, &T::INFO, new, old, "");
         if let Some(changed) = T::spec_changed_from_values(new, old) {
             return changed;
@@ -530,7 +530,7 @@ impl<T: TypedKind> Kind for Typed<T> {
 
     fn prepare_write(&self, new: &mut Value, old: Option<&Value>, cx: &RequestContext<'_>) -> Prepared {
         let (minor, writes_status) = (self.minor, cx.subresource == "status");
-        if let Some(old) = old.filter(|old| T::DROPPING == Dropping::AfterGeneration && self.has_disabled(new) && Self::spec_differs(new, old)) {
+        if let Some(old) = old.filter(|old| T::DROPPING == Dropping::AfterGeneration && self.has_disabled(new) && self.spec_differs(new, old)) {
             new.metadata_mut().insert("generation".into(), (old.generation() + 1).into());
         }
         if !(writes_status && T::DROPPING == Dropping::UnlessStatusWrite) {
@@ -585,7 +585,7 @@ impl<T: TypedKind> Kind for Typed<T> {
     }
 
     fn spec_changed(&self, new: &Value, old: &Value) -> bool {
-        Self::spec_differs(new, old) && (!self.has_later_defaults() || Self::spec_differs(&self.defaulted(new), &self.defaulted(old)))
+        self.spec_differs(new, old) && (!self.has_later_defaults() || self.spec_differs(&self.defaulted(new), &self.defaulted(old)))
     }
 
     fn columns(&self) -> &[Column] {

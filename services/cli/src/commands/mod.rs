@@ -23,6 +23,7 @@ pub mod image;
 pub mod import;
 mod job_issuers;
 pub mod key;
+pub mod level;
 pub mod login;
 mod maintenance;
 pub mod member;

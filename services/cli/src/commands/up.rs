@@ -65,6 +65,7 @@ async fn serve(layout: &Layout, children: &mut Children, new_hosts: &[String], w
     let ca = layout.api_ca()?;
     children.during_start(wait_ready(layout, &ca)).await?;
     children.during_start(new_hosts::wait(layout, new_hosts)).await?;
+    children.during_start(raise_level(layout)).await?;
     if layout.has_taken_over() {
         profiles::trust_recovered_service(&layout.api_url(), &ca).await?;
     }
@@ -104,6 +105,15 @@ async fn start(layout: &Layout, children: &mut Children) -> Result<(), CliError>
             eprintln!("warning: cannot copy the packaged images to {}: {error}", layout.images().display());
         }
         children.launch("nodes", nodes)?;
+    }
+    Ok(())
+}
+
+/// All programs here have one release, so there is no rolling upgrade to wait for.
+async fn raise_level(layout: &Layout) -> Result<(), CliError> {
+    let system = wheelhouse_client::kubeconfig::client_of_file(&layout.operator_kubeconfig()).map_err(|error| CliError::Failed(error.to_string()))?;
+    if let Err(error) = super::level::raise_unless_held(&system).await {
+        output::warn(&error.to_string());
     }
     Ok(())
 }

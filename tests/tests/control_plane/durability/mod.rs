@@ -5,6 +5,7 @@ mod clocks;
 mod etcd;
 mod growth;
 mod identity;
+mod level;
 mod limits;
 mod upgrade;
 

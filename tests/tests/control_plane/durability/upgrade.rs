@@ -1,11 +1,14 @@
-//! A rolling upgrade and rollback under load, and an older build beside a cluster of another Kubernetes minor.
+//! A rolling upgrade and rollback under load, and the previous release beside this build.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
+use std::process::{Child, Command};
 use std::sync::mpsc;
 
-use wheelhouse_tests::{Https, Request, binary};
+use wheelhouse_base::release::Release;
+use wheelhouse_tests::{Https, Request, binary, free_port};
 
+use super::level::{level, until_level};
 use super::*;
 
 /// Writes that each mix of builds must acknowledge before the next host restarts.
@@ -37,7 +40,6 @@ fn rolling_upgrade_and_rollback_lose_no_write() {
     let service = Service::start();
     let tenant = service.tenant("first");
     let demo = World::create(&service, &tenant);
-    // An older build would not shrink it again.
     fix_system_size(&service);
     let mut machines = NEW_HOSTS.map(|name| Machine::join(&service, name));
     until("six hosts are ready", SOON, || (demo.ready_hosts() == 6).then_some(()));
@@ -74,8 +76,6 @@ fn rolling_upgrade_and_rollback_lose_no_write() {
 #[ignore = "needs an older build; run by `make upgrade-test`"]
 fn rolling_upgrade_in_reverse_does_not_harm_a_cluster_of_another_minor() {
     let old = older_host();
-    // Since release 0.3.0.
-    let knows_minors = String::from_utf8_lossy(&std::fs::read(&old).unwrap()).contains("/wheelhouse/version");
     let service = Service::start();
     let tenant = service.tenant("first");
     fix_system_size(&service);
@@ -99,26 +99,15 @@ fn rolling_upgrade_in_reverse_does_not_harm_a_cluster_of_another_minor() {
 
     machine.restart_with(old.clone());
     write("beside-the-older-build");
-    if knows_minors {
-        assert!(names_on(&api, replica).contains("beside-the-older-build"));
-        assert_eq!(own_api.get("/version").json()["minor"], "37");
-        until("v1.37 is still offered", SOON, || (tenant.run(&["cluster", "upgrade", "plain", "--dry-run"]).code == 0).then_some(()));
-    } else {
-        // The older build runs the cluster of v1.36, and leaves the other one to the remaining majority.
-        until_metric(&service, NEW_HOSTS[0], "wheelhouse_host_replicas ", 1);
-        until("v1.37 is no longer offered", SOON, || {
-            tenant.run(&["cluster", "upgrade", "plain", "--dry-run"]).err.contains("not offered").then_some(())
-        });
-        assert_ne!(own_api.get("/api/v1/namespaces").status, 200, "the older build serves a cluster of v1.37");
-    }
+    assert!(names_on(&api, replica).contains("beside-the-older-build"));
+    assert_eq!(own_api.get("/version").json()["minor"], "37");
+    until("v1.37 is still offered", SOON, || (tenant.run(&["cluster", "upgrade", "plain", "--dry-run"]).code == 0).then_some(()));
     assert_eq!(format(), 2);
 
     machine.restart_with(binary("wheelhouse-host"));
     assert!(names_on(&api, replica).contains("beside-the-older-build"));
     assert_eq!(own_api.get("/version").json()["minor"], "37");
 
-    // After a rollback to v1.36 the older build runs it again.
-    until("v1.37 is offered again", SOON, || (tenant.run(&["cluster", "upgrade", "plain", "--dry-run"]).code == 0).then_some(()));
     tenant.run(&["cluster", "rollback", "demo"]).ok();
     until("the replica's file has the older format", SOON, || (format() == 1).then_some(()));
     machine.restart_with(old);
@@ -129,10 +118,8 @@ fn rolling_upgrade_in_reverse_does_not_harm_a_cluster_of_another_minor() {
 
 #[test]
 #[ignore = "needs an older build; run by `make upgrade-test`"]
-fn rolling_upgrade_logs_each_write_or_names_the_older_replica_in_a_gap() {
+fn rolling_upgrade_logs_each_write() {
     let old = older_host();
-    // Since release 0.3.0.
-    let has_audit_log = String::from_utf8_lossy(&std::fs::read(&old).unwrap()).contains("/audit/batch");
     let service = Service::start();
     let tenant = service.tenant("first");
     fix_system_size(&service);
@@ -150,7 +137,6 @@ fn rolling_upgrade_logs_each_write_or_names_the_older_replica_in_a_gap() {
             (api.named(&format!("r{}.{}", replica_on(host), api.server_name)), Request::new("POST", "/api/v1/namespaces/default/configmaps", body));
         until("the ConfigMap exists", SOON, || [201, 409].contains(&api.send(&request).status).then_some(()));
     };
-    // A replica without the audit log refuses the read, so it is repeated.
     let until_event = |what: &str, is_wanted: &dyn Fn(&Value) -> bool| {
         until(what, SOON, || {
             let page = Some(tenant_api.get("/v1/clusters/demo/audit?last=1000")).filter(|page| page.status == 200)?.json();
@@ -165,15 +151,9 @@ fn rolling_upgrade_logs_each_write_or_names_the_older_replica_in_a_gap() {
 
     machines[0].restart_with(old.clone());
     write_on(NEW_HOSTS[1], "beside-the-older-build");
-    if has_audit_log {
-        write_on(NEW_HOSTS[0], "on-the-older-build");
-        until_logged("beside-the-older-build");
-        until_logged("on-the-older-build");
-    } else {
-        until_event("a gap names the older replica", &|event| {
-            event["verb"] == "gap" && event["annotations"]["wheelhouse.dev/replica"] == replica_on(NEW_HOSTS[0])
-        });
-    }
+    write_on(NEW_HOSTS[0], "on-the-older-build");
+    until_logged("beside-the-older-build");
+    until_logged("on-the-older-build");
 
     machines[1].restart_with(old);
     until("an older build leads", SOON, || {
@@ -183,14 +163,51 @@ fn rolling_upgrade_logs_each_write_or_names_the_older_replica_in_a_gap() {
         NEW_HOSTS[..2].contains(&demo.leader().as_str()).then_some(())
     });
     write_on(NEW_HOSTS[2], "under-the-older-leader");
-    if has_audit_log {
-        until_logged("under-the-older-leader");
-    }
-    // Under a leader without the audit log, the event waits in its spool.
-    machines[..2].iter_mut().for_each(|machine| machine.restart_with(binary("wheelhouse-host")));
     until_logged("under-the-older-leader");
 }
 
+#[test]
+#[ignore = "needs an older build; run by `make upgrade-test`"]
+fn rolling_upgrade_keeps_the_level_down_until_the_last_older_program_is_gone() {
+    let service = Service::start();
+    fix_system_size(&service);
+    let mut machine = Machine::join(&service, NEW_HOSTS[0]);
+    machine.restart_with(older_host());
+    let port = || format!("127.0.0.1:{}", free_port());
+    let start =
+        |program: &str, flags: String| Older(Command::new(older(program)).args(flags.split(' ')).current_dir(service.data()).spawn().unwrap());
+    let hosts: Value = service.operator().run(&["get", "host/host-a", "-o", "json"]).json();
+    let peers = hosts["spec"]["addresses"]["peers"].as_str().unwrap();
+    let files = "--credentials=host-a/credentials/endpoint --data-dir=older-endpoint";
+    let endpoint = start("wheelhouse-endpoint", format!("--listen={} --metrics-listen={} --host={peers} {files}", port(), port()));
+    let files =
+        "--kubeconfig=host-a/credentials/tenant-api.kubeconfig --operator-key=host-a/operator.key --tls-cert=api/tls.crt --tls-key=api/tls.key";
+    let api = start("wheelhouse-api", format!("--listen={} {files}", port()));
+
+    until_level(&service, Release::PREVIOUS, &["wheelhouse-api", "wheelhouse-endpoint", "wheelhouse-host"]);
+    machine.restart_with(binary("wheelhouse-host"));
+    drop(endpoint);
+    until_level(&service, Release::PREVIOUS, &["wheelhouse-api"]);
+    assert_eq!(level(&service, "raise").code, 1);
+    drop(api);
+    until_level(&service, Release::PREVIOUS, &[]);
+    assert_eq!(level(&service, "raise").json()["level"], Release::CURRENT.to_string());
+}
+
+/// Killed when dropped.
+struct Older(Child);
+
+impl Drop for Older {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
 fn older_host() -> PathBuf {
-    PathBuf::from(std::env::var_os("WHEELHOUSE_BASE_BIN").expect("WHEELHOUSE_BASE_BIN names the older programs")).join("wheelhouse-host")
+    older("wheelhouse-host")
+}
+
+fn older(program: &str) -> PathBuf {
+    PathBuf::from(std::env::var_os("WHEELHOUSE_BASE_BIN").expect("WHEELHOUSE_BASE_BIN names the older programs")).join(program)
 }

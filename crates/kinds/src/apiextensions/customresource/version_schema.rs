@@ -4,7 +4,7 @@ use std::sync::{Arc, OnceLock};
 
 use serde_json::Value;
 use wheelhouse_base::Compressed;
-use wheelhouse_meta::field::{ErrorList, Path};
+use wheelhouse_meta::field::Path;
 use wheelhouse_schema::Schema;
 
 use super::defaulting::Defaults;

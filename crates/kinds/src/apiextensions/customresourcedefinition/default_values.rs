@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use serde_json::Value;
-use wheelhouse_meta::field::{ErrorList, FieldError, Path};
+use wheelhouse_meta::field::{FieldError, Path};
 
 use super::keywords::{EMBEDDED, PRESERVE, RESOURCE_FIELDS, RULES};
 use super::schemas::{descendants, properties};

@@ -11,7 +11,7 @@ pub fn create(object: &mut Pod, cx: &RequestContext<'_>) {
     let spec = object.spec.get_or_insert_default();
     // Upstream takes a negative period for the shortest one.
     spec.termination_grace_period_seconds = spec.termination_grace_period_seconds.map(|seconds| if seconds < 0 { 1 } else { seconds });
-    if minor.has(Gate::PodLevelResourcesFixDefaulting) {
+    if cx.minor.has(Gate::PodLevelResourcesFixDefaulting) {
         pod_resources::complete(spec);
     }
     let mut status = PodStatus { phase: Some("Pending".to_owned()), qos_class: Some(qos_class(spec, cx.minor).to_owned()), ..PodStatus::default() };

@@ -9,7 +9,7 @@ use wheelhouse_schema::Schema;
 
 use super::settings::ClusterSettings;
 use super::{Cluster, ClusterSpec, FINALIZER};
-use crate::fleet::{Object, annotations, schema as shapes};
+use crate::fleet::{Object, schema as shapes};
 use crate::kind::Verdict;
 
 /// How long a deleted cluster can be undeleted.

@@ -31,7 +31,7 @@ use self::upgrade::{Minor, Upgrade, UpgradeStatus};
 use super::conditions::{self, PROGRESSING, READY};
 use super::limits::{Limits, Usage, usage_schema};
 use super::object::{Object, is_default, resource};
-use super::{GROUP, SYSTEM_NAMESPACE, VERSION, annotations, info, migration, schema as shapes};
+use super::{GROUP, SYSTEM_NAMESPACE, VERSION, info, migration, schema as shapes};
 use crate::framework::strategy::Strategy;
 use crate::kind::{Column, KindInfo, RequestContext, TypedKind, Verdict};
 use crate::table;

@@ -16,7 +16,7 @@ use wheelhouse_schema::Schema;
 use super::api_key::NoStatus;
 use super::object::{Object, resource};
 use super::schema::{atomic_list, int, int_map, object, string, structure};
-use super::{GROUP, SYSTEM_NAMESPACE, VERSION, annotations, info};
+use super::{GROUP, SYSTEM_NAMESPACE, VERSION, info};
 use crate::kind::{Column, KindInfo, RequestContext, TypedKind, Verdict};
 use crate::table;
 

@@ -7,7 +7,6 @@ use wheelhouse_base::HostName;
 use wheelhouse_client::{Client, ClientError, ListOptions, PatchKind};
 use wheelhouse_fleet::facts::facts;
 use wheelhouse_fleet::rebalance::{Move, plan_leaders};
-use wheelhouse_kinds::fleet::cluster::upgrade::offered;
 use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica, GROUP, Host, SYSTEM_NAMESPACE, VERSION, annotations};
 
 use super::rebalance::group;
@@ -23,8 +22,7 @@ const POLL: Duration = Duration::from_millis(100);
 pub async fn spread(client: &Client, hosts: &[Host], dry_run: bool) -> Result<usize, CliError> {
     let mut clusters: Vec<Cluster> = client.api(GROUP, VERSION, "clusters", "").items(&ListOptions::default()).await.map_err(refused)?;
     clusters.retain(|cluster| cluster.is_ready() && !cluster.is_system());
-    let minors = offered(hosts);
-    let groups: Vec<_> = clusters.iter().map(|cluster| group(cluster, &minors)).collect();
+    let groups: Vec<_> = clusters.iter().map(group).collect();
     let moves = plan_leaders(&hosts.iter().filter_map(facts).collect::<Vec<_>>(), &groups);
     let mut failed: Vec<&HostName> = Vec::new();
     for step in &moves {

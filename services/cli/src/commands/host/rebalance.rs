@@ -10,7 +10,6 @@ use wheelhouse_client::{Client, ListOptions, PatchKind};
 use wheelhouse_fleet::facts::facts;
 use wheelhouse_fleet::rebalance::{Group, Move, is_whole, plan};
 use wheelhouse_kinds::fleet::cluster::Member;
-use wheelhouse_kinds::fleet::cluster::upgrade::{Minor, offered};
 use wheelhouse_kinds::fleet::{Cluster, GROUP, Host, VERSION};
 
 use super::{LOOK, hosts, refused};
@@ -28,8 +27,7 @@ pub async fn run(client: &Client, output: Output, dry_run: bool) -> Result<(), C
     let known: Vec<Host> = hosts(client).items(&ListOptions::default()).await.map_err(refused)?;
     let mut clusters: Vec<Cluster> = client.api(GROUP, VERSION, "clusters", "").items(&ListOptions::default()).await.map_err(refused)?;
     clusters.retain(|cluster| !cluster.spec.suspended && !cluster.is_deleting());
-    let minors = offered(&known);
-    let moves = plan(&known.iter().filter_map(facts).collect::<Vec<_>>(), clusters.iter().map(|cluster| group(cluster, &minors)).collect());
+    let moves = plan(&known.iter().filter_map(facts).collect::<Vec<_>>(), clusters.iter().map(group).collect());
 
     let mut rows = Vec::new();
     for step in &moves {
@@ -53,12 +51,11 @@ pub async fn run(client: &Client, output: Output, dry_run: bool) -> Result<(), C
     Ok(())
 }
 
-/// A cluster moves only while every host serves its minor, because the plan may choose any of them.
-pub(super) fn group(cluster: &Cluster, offered: &[Minor]) -> Group {
+pub(super) fn group(cluster: &Cluster) -> Group {
     Group {
         hosts: cluster.spec.members.iter().map(|member| member.host.clone()).collect(),
         leader: cluster.status.as_ref().and_then(|status| status.leader.parse().ok()),
-        is_movable: !cluster.is_system() && is_whole(cluster) && cluster.minor().is_some_and(|minor| offered.contains(&minor)),
+        is_movable: !cluster.is_system() && is_whole(cluster),
     }
 }
 

@@ -38,7 +38,7 @@ pub use self::parameters::{AutoUpgrade, PodEncryption, PortRange, Scoring};
 use self::table::ALL;
 pub use self::types::{Choice, Record, SettingType, Size};
 pub use self::window::{Occurrence, Window};
-use super::{Cluster, ClusterSpec};
+use super::Cluster;
 use crate::fleet::{annotations, control_plane_replica};
 use crate::kind::Verdict;
 

@@ -106,7 +106,6 @@ impl Attempt<'_> {
             Refill::Back(note) => self.put(hooks, self.past.clone(), live, note.to_owned()).await?,
             Refill::Lacking(cause) => return Ok(Refilled::Done(Outcome::failed(cause.to_owned()))),
             Refill::No(note) => return Ok(Refilled::No(note.map(str::to_owned))),
-            _ => return Ok(Refilled::No(None)),
         };
         self.restorer.claims.refilled(self.stored);
         Ok(Refilled::Done(outcome))
