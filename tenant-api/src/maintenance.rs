@@ -15,7 +15,6 @@ use crate::clusters::OnCluster;
 use crate::nodes::agents;
 use crate::problem::Problem;
 use crate::state::App;
-use crate::versions;
 
 /// What a task would do, or why it would do nothing.
 type Preview = Result<String, String>;

@@ -1,3 +1,3 @@
 //! RFC 3339 as API objects carry it.
 
-pub use wheelhouse_meta::time::{parse, rfc3339, rfc3339_micro};
+pub(crate) use wheelhouse_meta::time::{parse, rfc3339, rfc3339_micro};

@@ -164,7 +164,7 @@ mod tests {
     fn executor(refuse: &'static str) -> (Arc<Script>, Executor) {
         let script = Arc::new(Script { asked: Mutex::default(), refuse });
         let client = Client::new(script.clone());
-        (script, Executor::new(client, Resources::new(Arc::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED))), "test"))
+        (script, Executor::new(client, Resources::new(Arc::new(Registry::of(Profile::Tenant, Default::default()))), "test"))
     }
 
     const MAPS: ResourceName = ResourceName::new("", "configmaps");
@@ -199,10 +199,7 @@ mod tests {
 
     fn stalled() -> (Arc<Stalled>, Executor) {
         let server = Arc::new(Stalled(Mutex::default()));
-        (
-            server.clone(),
-            Executor::new(Client::new(server), Resources::new(Arc::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED))), "test"),
-        )
+        (server.clone(), Executor::new(Client::new(server), Resources::new(Arc::new(Registry::of(Profile::Tenant, Default::default()))), "test"))
     }
 
     #[tokio::test(start_paused = true)]

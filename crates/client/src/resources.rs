@@ -92,7 +92,7 @@ mod tests {
 
     #[test]
     fn custom_resources_come_and_go() {
-        let resources = Resources::new(Arc::new(Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED)));
+        let resources = Resources::new(Arc::new(Registry::of(Profile::Tenant, Default::default())));
         let things = ResourceName::new("k.example.com", "things");
         let definition = |kind: &str| {
             json!({"spec": {"group": "k.example.com", "scope": "Cluster", "versions": [

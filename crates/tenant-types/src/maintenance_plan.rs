@@ -11,10 +11,11 @@ use serde::{Deserialize, Serialize};
 use wheelhouse_base::{Timestamp, fnv, rfc3339};
 use wheelhouse_kinds::fleet::cluster::settings::table::{AUTO_UPGRADE, MACHINE_MAX_AGE, MAINTENANCE_PAUSED_UNTIL, MAINTENANCE_WINDOW};
 use wheelhouse_kinds::fleet::cluster::settings::{AutoUpgrade, Occurrence};
-use wheelhouse_kinds::fleet::cluster::upgrade::{self, Direction, Minor, Upgrade};
+use wheelhouse_kinds::fleet::cluster::upgrade::{self, Direction, Upgrade};
 use wheelhouse_kinds::fleet::level::ServiceLevel;
 use wheelhouse_kinds::fleet::{Annotation, Cluster, NodeGroup, Notification, annotations};
 use wheelhouse_kinds::time::timestamp;
+use wheelhouse_schema::Minor;
 
 use crate::agent_offer::{Offer, WindowOrder};
 use crate::agent_protocol::AgentNode;

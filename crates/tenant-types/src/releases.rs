@@ -2,7 +2,7 @@
 
 use jiff::ToSpan;
 use jiff::civil::{Date, date};
-use wheelhouse_kinds::fleet::cluster::upgrade::Minor;
+use wheelhouse_schema::Minor;
 
 use crate::{Version, VersionState};
 

@@ -21,9 +21,7 @@ use tokio_rustls::TlsAcceptor;
 use wheelhouse_access::token::{Issuer, SigningKey};
 use wheelhouse_apiserver::nodes::tunnels::DialError;
 use wheelhouse_apiserver::nodes::{NodeAccess, Peers, Stream};
-use wheelhouse_apiserver::{
-    ApiServer, Catalogue, Config, ConnectionInfo, Credentials, InProcess, Security, Shared, bootstrap, serve_connection, version,
-};
+use wheelhouse_apiserver::{ApiServer, Config, ConnectionInfo, Credentials, InProcess, Security, Shared, bootstrap, serve_connection, version};
 use wheelhouse_base::{Clock, ClusterId, SystemClock};
 use wheelhouse_client::{Client, Identity, PatchKind};
 use wheelhouse_controllers::effects::NoEffects;
@@ -33,6 +31,7 @@ use wheelhouse_kinds::fleet::cluster::settings::Scoring;
 use wheelhouse_kinds::registry::{Profile, Registry};
 use wheelhouse_meta::time::rfc3339_micro;
 use wheelhouse_mvcc::{Command, Fence};
+use wheelhouse_objects::resource::Catalogue;
 use wheelhouse_pki::{AltName, ClusterBundle, Credential, Kubeconfig, RsaKey, Subject, certificates_from_pem};
 use wheelhouse_runtime::Tasks;
 use wheelhouse_runtime::egress::{Egress, Filter};

@@ -19,10 +19,11 @@ use http::{Method, Request};
 use http_body_util::{BodyExt, Full};
 use serde_json::json;
 use wheelhouse_access::token::{Issuer, SigningKey};
-use wheelhouse_apiserver::{ApiServer, Catalogue, Config, Credentials, Origin, Security, Shared, bootstrap};
+use wheelhouse_apiserver::{ApiServer, Config, Credentials, Origin, Security, Shared, bootstrap};
 use wheelhouse_base::SystemClock;
 use wheelhouse_client::Identity;
 use wheelhouse_kinds::registry::{Profile, Registry};
+use wheelhouse_objects::resource::Catalogue;
 use wheelhouse_pki::EcKey;
 use wheelhouse_store::{MemoryStore, Store};
 

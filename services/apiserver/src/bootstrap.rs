@@ -22,7 +22,7 @@ use serde_json::{Value, json};
 use wheelhouse_access::bootstrap::{Change, Operation, plan, policy_text};
 use wheelhouse_client::{Client, Identity};
 use wheelhouse_kinds::core::service::ranges::DEFAULT_RANGE;
-pub use wheelhouse_maintenance::version::BootstrapError;
+pub(crate) use wheelhouse_maintenance::version::BootstrapError;
 use wheelhouse_meta::GroupResource;
 use wheelhouse_mvcc::{Snapshot, Txn};
 use wheelhouse_runtime::boxed::BoxFuture;

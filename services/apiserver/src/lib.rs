@@ -59,8 +59,8 @@ mod yaml;
 /// The private parsers, for `tests/fuzz`.
 #[doc(hidden)]
 pub mod parsers {
-    pub use crate::request::{media, path, query};
-    pub use crate::yaml::{parse as parse_yaml, to_string as to_yaml};
+    pub use crate::request::media;
+    pub use crate::yaml::parse as parse_yaml;
 }
 
 /// Compares each shortcut with its general path, for `tests/fuzz`.
@@ -79,11 +79,7 @@ pub mod shortcuts {
 pub use config::{Config, Limits, NodeNetwork, PublicAddress};
 pub use connection::{ClusterExecutor, InProcess, Origin, serve_connection};
 pub use host::{downloads, volumes};
-pub use maintenance::{etcd_snapshot, scrape, version};
+pub use maintenance::{etcd_snapshot, version};
 pub use nodes::{NodeAccess, Peers};
 pub use security::{AuditLog, AuditSink, ConnectionInfo, Credentials, Security, audit_log};
 pub use server::{ApiServer, Shared};
-pub use wheelhouse_kinds::framework::service_network::ServiceNetwork;
-pub use wheelhouse_maintenance::{backup, import, usage_history, volume_copies};
-pub use wheelhouse_objects::resource::Catalogue;
-pub use wheelhouse_objects::{definition_limit, frozen, resource, stored};

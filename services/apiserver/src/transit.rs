@@ -10,7 +10,7 @@ use http::{HeaderMap, Method, request};
 use http_body_util::BodyExt;
 use wheelhouse_base::limits::MAX_REQUEST_BYTES;
 use wheelhouse_meta::Status;
-pub use wheelhouse_objects::budget::{charge_records, too_many_requests};
+pub(crate) use wheelhouse_objects::budget::{charge_records, too_many_requests};
 use wheelhouse_runtime::budget::{Account, Charge, Exhausted};
 
 use crate::body::{Body, ProxyBody};

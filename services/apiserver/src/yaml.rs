@@ -9,4 +9,4 @@ mod size;
 mod tags;
 
 pub use read::parse;
-pub use wheelhouse_client::yaml::to_string;
+pub(crate) use wheelhouse_client::yaml::to_string;

@@ -6,10 +6,11 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 use wheelhouse_access::token::{Issuer, SigningKey};
-use wheelhouse_apiserver::{ApiServer, Catalogue, Config, Credentials, NodeNetwork, Security, Shared, bootstrap};
+use wheelhouse_apiserver::{ApiServer, Config, Credentials, NodeNetwork, Security, Shared, bootstrap};
 use wheelhouse_base::SystemClock;
 use wheelhouse_kinds::backup::{Meaning, meaning};
 use wheelhouse_kinds::registry::{Profile, Registry};
+use wheelhouse_objects::resource::Catalogue;
 use wheelhouse_pki::EcKey;
 use wheelhouse_store::{MemoryStore, Store};
 

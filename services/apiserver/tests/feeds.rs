@@ -15,12 +15,13 @@ use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 use wheelhouse_apiserver::body::Body;
-use wheelhouse_apiserver::{ConnectionInfo, InProcess, Limits, Origin, frozen};
+use wheelhouse_apiserver::{ConnectionInfo, InProcess, Limits, Origin};
 use wheelhouse_client::feed::MEDIA_TYPE;
 use wheelhouse_client::informer::{Objects, Resource, keep};
 use wheelhouse_client::{Client, Identity, ListOptions};
 use wheelhouse_kinds::registry::{Profile, Registry};
 use wheelhouse_mvcc::{Command, Txn};
+use wheelhouse_objects::frozen;
 use wheelhouse_schema::Minor;
 
 use crate::common::{Harness, Options};

@@ -5,14 +5,14 @@ use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
 use futures::future::BoxFuture;
-use wheelhouse_apiserver::Catalogue;
-use wheelhouse_apiserver::etcd_snapshot::{Export, Exported};
-use wheelhouse_apiserver::version::minor_of;
 use wheelhouse_archive::{Archive, Bucket, Selection};
 use wheelhouse_base::ClusterId;
 use wheelhouse_etcd_file::{SnapshotFile, Translated};
 use wheelhouse_kinds::registry::{Profile, Registry};
+use wheelhouse_maintenance::etcd_snapshot::{Export, Exported};
 use wheelhouse_mvcc::Snapshot;
+use wheelhouse_objects::resource::Catalogue;
+use wheelhouse_objects::version::minor_of;
 
 use crate::escrow::Escrowed;
 use crate::flags::{ArchiveSource, ExportArchive};

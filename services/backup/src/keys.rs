@@ -8,7 +8,7 @@ use wheelhouse_kinds::fleet::cluster::backup::RestoreStatus;
 use wheelhouse_mvcc::{KeyRange, Snapshot};
 use wheelhouse_store::Store;
 
-pub use wheelhouse_apiserver::frozen::KEY as FROZEN;
+pub(crate) use wheelhouse_objects::frozen::KEY as FROZEN;
 pub const FOUNDED: &str = "/wheelhouse/founded";
 pub(crate) const RESTORED: &str = "/wheelhouse/restored";
 /// How the last upgrade or rollback ended.

@@ -74,7 +74,7 @@ impl ReplicaBackup {
     pub fn archive_last_changes(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             let leads = self.replica.store.leadership().borrow().leader == Some(self.replica.id.replica);
-            let has_state = || self.replica.group.load().is_ok() && !wheelhouse_apiserver::frozen::is_frozen(&self.replica.store.snapshot());
+            let has_state = || self.replica.group.load().is_ok() && !wheelhouse_objects::frozen::is_frozen(&self.replica.store.snapshot());
             let Some(archiver) = self.archiver().filter(|_| leads && has_state()) else { return };
             let uploads = async { tokio::join!(self.try_flush(Some(archiver), LAST_UPLOAD), self.try_flush(self.copy_archiver(), LAST_UPLOAD)) };
             // The process is ending, so even an upload that advances is cut off. The replicas keep the changes.

@@ -9,12 +9,12 @@ use std::time::Duration;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
-use wheelhouse_apiserver::stored;
 use wheelhouse_archive::{Archive, ArchiveError, Archiver, Bucket, Escrow, TenantBucket};
 use wheelhouse_base::ClusterId;
 use wheelhouse_kinds::fleet::cluster::backup::OriginKind;
 use wheelhouse_kinds::fleet::control_plane_replica::ReplicaSpec;
 use wheelhouse_mvcc::KeyValue;
+use wheelhouse_objects::stored;
 use wheelhouse_pki::SealingKey;
 
 use crate::{Backups, ReplicaBackup, keys};

@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use wheelhouse_apiserver::backup::{BackupStatus, Past, RecallError, Recalled, Visit};
-use wheelhouse_apiserver::frozen::is_frozen;
-use wheelhouse_apiserver::volume_copies::Copies;
 use wheelhouse_archive::{Archive, ArchiveError, Archiver, Committed, Selection, Timeline};
 use wheelhouse_base::{Clock, ClusterId, Moment, Point, Revision, Timestamp, rfc3339};
 use wheelhouse_fleet::names::CLUSTER_ADMINS_GROUP;
 use wheelhouse_kinds::fleet::{GROUP, SYSTEM_NAMESPACE};
+use wheelhouse_maintenance::backup::{BackupStatus, Past, RecallError, Recalled, Visit};
+use wheelhouse_maintenance::volume_copies::Copies;
 use wheelhouse_mvcc::Snapshot;
+use wheelhouse_objects::frozen::is_frozen;
 use wheelhouse_runtime::budget::Account;
 use wheelhouse_store::Store;
 

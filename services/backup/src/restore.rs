@@ -12,14 +12,14 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use tokio::time::{Instant, sleep};
-use wheelhouse_apiserver::backup::{RecallError, Recalled};
-use wheelhouse_apiserver::frozen::is_frozen;
-use wheelhouse_apiserver::version::minor_of;
 use wheelhouse_archive::Archiver;
 use wheelhouse_base::{Backoff, Moment, Point, Term};
 use wheelhouse_kinds::fleet::cluster::backup::{Restore, RestorePhase, RestoreStatus};
 use wheelhouse_kinds::fleet::cluster::storage_quota;
+use wheelhouse_maintenance::backup::{RecallError, Recalled};
 use wheelhouse_mvcc::{Fence, RECORD_OVERHEAD, Snapshot, Txn};
+use wheelhouse_objects::frozen::is_frozen;
+use wheelhouse_objects::version::minor_of;
 use wheelhouse_store::CommitError;
 
 use crate::keys::{self, FROZEN, Marker, RESTORED, Restored};

@@ -12,13 +12,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use serde_json::Value;
-use wheelhouse_apiserver::backup::rewinds;
-use wheelhouse_apiserver::resource::ROOT;
 use wheelhouse_apiserver::security::ledger;
-use wheelhouse_apiserver::stored;
 use wheelhouse_kinds::backup::{self, Backup, Meaning};
 use wheelhouse_kinds::fleet::node_group::FIELD_MANAGER;
+use wheelhouse_maintenance::backup::rewinds;
 use wheelhouse_mvcc::{KeyValue, Snapshot};
+use wheelhouse_objects::resource::ROOT;
+use wheelhouse_objects::stored;
 
 use crate::keys;
 

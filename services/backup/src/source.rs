@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
-use wheelhouse_apiserver::backup::RecallError;
 use wheelhouse_archive::{Archive, CUT_AFTER};
 use wheelhouse_base::{ClusterId, Moment, Point, Revision};
 use wheelhouse_client::ListOptions;
 use wheelhouse_fleet::effects::write_proof;
 use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
 use wheelhouse_kinds::fleet::{ControlPlaneReplica, GROUP, SYSTEM_NAMESPACE, VERSION};
+use wheelhouse_maintenance::backup::RecallError;
 use wheelhouse_pki::ClusterBundle;
 
 use crate::past::for_tenant;

@@ -9,13 +9,13 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use tokio::time::{Instant, sleep, timeout};
-use wheelhouse_apiserver::frozen::is_frozen;
 use wheelhouse_archive::{Archive, ArchiveError};
 use wheelhouse_base::Revision;
 use wheelhouse_fleet::cluster::NO_ARCHIVE;
 use wheelhouse_fleet::cluster::archiving::ReplicaReport;
 use wheelhouse_kinds::fleet::cluster::backup::{OriginKind, RestorePhase};
 use wheelhouse_mvcc::Snapshot;
+use wheelhouse_objects::frozen::is_frozen;
 use wheelhouse_store::ReadError;
 
 use crate::keys::{self, FOUNDED, FROZEN, Marker};

@@ -10,7 +10,7 @@ const PROOF: &[u8] = b"/registry/core/configmaps/kube-system/wheelhouse-proof";
 
 /// Records that only accompany other writes, or that count usage.
 const BOOKKEEPING: [&[u8]; 3] =
-    [b"/registry/writes/", wheelhouse_apiserver::usage_history::KEY_PREFIX.as_bytes(), wheelhouse_apiserver::version::REFUSALS_KEY.as_bytes()];
+    [b"/registry/writes/", wheelhouse_maintenance::usage_history::KEY_PREFIX.as_bytes(), wheelhouse_objects::version::REFUSALS_KEY.as_bytes()];
 
 const LEASES: &[u8] = b"/registry/coordination.k8s.io/leases/";
 
@@ -68,8 +68,8 @@ fn without_times(value: &[u8]) -> Vec<&[u8]> {
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, json};
-    use wheelhouse_apiserver::stored;
     use wheelhouse_mvcc::{Command, State, Txn};
+    use wheelhouse_objects::stored;
 
     use super::*;
 

@@ -107,7 +107,7 @@ mod tests {
             service
         }
 
-        fn put(&mut self, resource: ResourceName, key: Key, api_version: &str, kind: &str, mut object: Value) {
+        fn put(&mut self, resource: ResourceName, key: Key, api_version: &'static str, kind: &'static str, mut object: Value) {
             let metadata = object.as_object_mut().unwrap().remove("metadata").unwrap().to_string();
             let body = format!("{},{}", &metadata[1..], &object.to_string()[1..]);
             let record = Record::parse(resource, key, api_version, kind, 1, body.into()).unwrap();

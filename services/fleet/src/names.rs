@@ -30,7 +30,7 @@ pub const HOSTS_GROUP: &str = "wheelhouse:hosts";
 pub const CLUSTER_ADMINS_GROUP: &str = "wheelhouse:cluster-admins";
 
 /// The group of node tokens: who may ask for a node's client certificate.
-pub use wheelhouse_kinds::core::secret::bootstrap_token::NODE_BOOTSTRAPPERS as NODE_BOOTSTRAPPERS_GROUP;
+pub(crate) use wheelhouse_kinds::core::secret::bootstrap_token::NODE_BOOTSTRAPPERS as NODE_BOOTSTRAPPERS_GROUP;
 
 /// Operators' group in the system cluster, bound to cluster-admin there.
 pub const OPERATORS_GROUP: &str = "wheelhouse:operators";

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wheelhouse_base::HostName;
 use wheelhouse_kinds::fleet::Cluster;
-use wheelhouse_kinds::fleet::annotations::TRANSFER_LEADERSHIP;
 
 use crate::placement::HostFacts;
 

@@ -15,7 +15,7 @@ use tokio_rustls::LazyConfigAcceptor;
 use wheelhouse_apiserver::security::Closable;
 use wheelhouse_apiserver::{ApiServer, ConnectionInfo, serve_connection};
 use wheelhouse_base::{ClusterId, ReplicaId};
-use wheelhouse_replication::GroupId;
+use wheelhouse_rocks::GroupId;
 use wheelhouse_runtime::accept;
 use wheelhouse_runtime::boxed::{self, BoxStream};
 use wheelhouse_runtime::cpu_time::{CpuBudget, meter_with};

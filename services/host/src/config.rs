@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand};
 use rustls::pki_types::DnsName;
-pub use wheelhouse_backup::flags::{ArchiveFlags, ArchiveSource, ExportArchive, VolumeCopies};
+pub(crate) use wheelhouse_backup::flags::{ArchiveFlags, ArchiveSource, ExportArchive, VolumeCopies};
 use wheelhouse_base::{ClusterId, HostName, Moment};
 use wheelhouse_fleet::host::Patience;
 use wheelhouse_pki::AltName;

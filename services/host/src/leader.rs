@@ -9,7 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use k8s_openapi::api::coordination::v1::Lease;
 use serde_json::{Value, json};
 use wheelhouse_apiserver::{InProcess, bootstrap as kubernetes};
-pub use wheelhouse_backup::has_first_objects;
+pub(crate) use wheelhouse_backup::has_first_objects;
 use wheelhouse_backup::{Restorer, purge};
 use wheelhouse_base::{Backoff, Clock, Revision, SystemClock, Term};
 use wheelhouse_client::{Client, ClientError, Identity, PatchKind};
@@ -90,7 +90,7 @@ pub async fn run(cx: LeaderContext) {
 #[derive(Debug, thiserror::Error)]
 enum FirstObjectsError {
     #[error("{0}: {source}", source = std::error::Error::source(.0).map(ToString::to_string).unwrap_or_default())]
-    Kubernetes(#[from] kubernetes::BootstrapError),
+    Kubernetes(#[from] wheelhouse_maintenance::version::BootstrapError),
     #[error("failed to create {name}: {source}")]
     Object { name: String, source: ClientError },
     #[error("failed to wrap the system cluster's keys: {0}")]

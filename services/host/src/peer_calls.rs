@@ -29,7 +29,7 @@ use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use parking_lot::{Mutex, RwLock};
 use rustls::ClientConfig;
 use tokio::io::{AsyncRead, AsyncWrite};
-pub use wheelhouse_audit_leader::calls::{Call, CallError, Refusal};
+pub(crate) use wheelhouse_audit_leader::calls::{Call, CallError, Refusal};
 use wheelhouse_base::{ClusterId, HostName};
 
 use self::progress::{Progress, Upload};

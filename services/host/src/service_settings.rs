@@ -19,7 +19,7 @@ use wheelhouse_base::{Clock, ClusterId, SystemClock};
 use wheelhouse_client::PatchKind;
 use wheelhouse_fleet::names::{SERVICE_SETTINGS, SETTINGS_KEY};
 use wheelhouse_fleet::service_settings::{self as decide, Archive, FILE, Saved};
-pub use wheelhouse_fleet::service_settings::{ArchiveGap, Settings};
+pub(crate) use wheelhouse_fleet::service_settings::{ArchiveGap, Settings};
 use wheelhouse_kinds::fleet::SYSTEM_NAMESPACE;
 use wheelhouse_runtime::Stop;
 

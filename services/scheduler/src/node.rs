@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::{Node, Taint, Toleration};
-pub use wheelhouse_kinds::core::node::reconcile::tolerates;
-use wheelhouse_meta::quantity::Quantity;
+pub(crate) use wheelhouse_kinds::core::node::reconcile::tolerates;
+use wheelhouse_schema::quantity::Quantity;
 
 use crate::plugins::node_declared_features;
 use crate::pod::{HostPort, PodInfo};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::PodAffinityTerm;
-pub use wheelhouse_kinds::core::node::affinity::{NodeTerm, RequiredNodes};
+pub(crate) use wheelhouse_kinds::core::node::affinity::{NodeTerm, RequiredNodes};
 use wheelhouse_kinds::owned;
 use wheelhouse_meta::selector::LabelSelector;
 

@@ -68,7 +68,7 @@ pub async fn create(State(app): State<App>, caller: Caller, sent: Sent<ImportReq
     clusters::expiry::add_maximum(&app, &caller, &mut fields)?;
     wheelhouse_meta::patch::merge_value(&mut object, fleet::cluster::settings::merge_patch(&fields));
     clusters::sign(&caller, &fields, &mut object);
-    fields["version"] = version.into();
+    fields["version"] = version.as_str().into();
     crate::level::require(&app.system, &fields).await?;
     crate::record::about_cluster(&request.name);
     // The cluster of an earlier attempt counts against the quota, so a creation can fail with either error.

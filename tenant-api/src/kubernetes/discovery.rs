@@ -8,7 +8,7 @@ use axum::http::HeaderMap;
 use axum::http::header::{ACCEPT, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
-use wheelhouse_kinds::fleet::{API_VERSION, GROUP, VERSION};
+use wheelhouse_kinds::fleet::{API_VERSION, GROUP, SYSTEM_MINOR, VERSION};
 use wheelhouse_schema::openapi::{Documents, Resource, V2_PROTOBUF_ACCEPTED, V2_PROTOBUF_CONTENT_TYPE};
 
 use super::status::Failure;
@@ -30,7 +30,7 @@ static OPENAPI: LazyLock<Documents> = LazyLock::new(|| {
         schema: None,
         props: Some(kind.schema().clone()),
     });
-    Documents::new(VERSION, resources.into())
+    Documents::of(SYSTEM_MINOR, resources.into())
 });
 
 pub(super) async fn version(State(app): State<App>, _: Account) -> Result<Json<Value>, Failure> {

@@ -3,7 +3,8 @@
 use proptest::prelude::*;
 use proptest::sample::select;
 use serde_json::{Value, json};
-use wheelhouse_apiserver::parsers::{parse_yaml, to_yaml};
+use wheelhouse_apiserver::parsers::parse_yaml;
+use wheelhouse_client::yaml::to_string as to_yaml;
 use wheelhouse_meta::patch::{PatchError, check_convertible, json_patch, merge_patch, strategic_merge_patch};
 use wheelhouse_schema::protobuf::{encode, open, seal};
 use wheelhouse_schema::struct_catalog;

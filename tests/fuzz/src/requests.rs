@@ -4,8 +4,8 @@ use http::header::{ACCEPT, CONTENT_TYPE};
 use http::{HeaderMap, HeaderValue, Method};
 use proptest::prelude::*;
 use wheelhouse_apiserver::parsers::media;
-use wheelhouse_apiserver::parsers::path::RequestInfo;
-use wheelhouse_apiserver::parsers::query::{Query, parse_revision};
+use wheelhouse_objects::path::RequestInfo;
+use wheelhouse_objects::query::{Query, parse_revision};
 
 use crate::Target;
 use crate::inputs::soup;

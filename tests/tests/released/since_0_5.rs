@@ -3,6 +3,9 @@
 use std::process::Command;
 
 use serde_json::{Value, json};
+use wheelhouse_base::release::Release;
+use wheelhouse_kinds::fleet::Host;
+use wheelhouse_kinds::fleet::annotations::MACHINE;
 use wheelhouse_tests::{Ran, until};
 
 use super::clients::Kubectl;
@@ -35,8 +38,9 @@ fn window_and_reservation_are_kept(saved: &Saved) {
     // The Cluster's condition is stored, whereas each host reports anew what it reserves.
     let operator = Kubectl::new(saved.path("data/system.kubeconfig"));
     until("each host of this build reserves the memory", TIMEOUT, || {
-        let hosts: Vec<wheelhouse_kinds::fleet::Host> = serde_json::from_value(operator.run(&["get", "hosts", "-o", "json"]).json()["items"].take()).ok()?;
-        let reserved = |host| wheelhouse_fleet::capacity::Machine::of(host).map(|machine| machine.memory_reserved_bytes);
+        let hosts: Vec<Host> = serde_json::from_value(operator.run(&["get", "hosts", "-o", "json"]).json()["items"].take()).ok()?;
+        let reserved =
+            |host: &Host| MACHINE.get(&host.metadata).filter(|_| host.release() == Some(Release::CURRENT))?["memoryReservedBytes"].as_u64();
         (hosts.iter().map(reserved).eq([Some(128 << 20); 3])).then_some(())
     });
 }

@@ -1,7 +1,7 @@
 //! LimitRanger: defaults and bounds on what containers, pods and claims of a namespace may ask for.
 
 use serde_json::{Value, json};
-use wheelhouse_meta::quantity::Quantity;
+use wheelhouse_schema::quantity::Quantity;
 
 use super::pod::{containers, containers_mut, text};
 use super::resources::{self, Resources};

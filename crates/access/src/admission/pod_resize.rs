@@ -1,8 +1,8 @@
 //! PodResizeValidator (KEP-1287): refuses a resize that the pod's node can never carry out.
 
 use serde_json::Value;
-use wheelhouse_meta::quantity::Quantity;
 use wheelhouse_schema::Gate;
+use wheelhouse_schema::quantity::Quantity;
 
 use super::pod::text;
 use super::{Request, resources};

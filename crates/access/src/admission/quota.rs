@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 use wheelhouse_base::phrases::EXCEEDED_QUOTA;
-use wheelhouse_meta::quantity::{Format, Quantity};
+use wheelhouse_schema::quantity::{Format, Quantity};
 
 use super::pod::{containers, text};
 use super::resources::{self, Resources, add};

@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use wheelhouse_base::fnv;
 use wheelhouse_meta::object::generate_name;
-pub use wheelhouse_meta::object::safe_encode;
+pub(crate) use wheelhouse_meta::object::safe_encode;
 use wheelhouse_meta::selector::LabelSelector;
 
 use crate::plan::{Operation, PatchStrategy};

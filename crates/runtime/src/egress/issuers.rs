@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use serde::Deserialize;
+use serde_json::value::RawValue;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 use wheelhouse_base::text;
@@ -135,9 +136,11 @@ pub struct UserInfoEndpoint {
 
 impl UserInfoEndpoint {
     fn of(document: &[u8]) -> Option<Self> {
-        let document: serde_json::Value = serde_json::from_str(&text::decode_lossy(document)).ok()?;
-        let url = document["userinfo_endpoint"].as_str().filter(|url| !url.is_empty())?.to_owned();
-        let may_verify_email = document["claims_supported"].as_array().is_none_or(|claims| claims.iter().any(|claim| claim == "email_verified"));
+        // Not a `Value`, whose parser a tenant's server can make overflow the stack.
+        let fields: HashMap<String, Box<RawValue>> = serde_json::from_str(&text::decode_lossy(document)).ok()?;
+        let url = serde_json::from_str::<String>(fields.get("userinfo_endpoint")?.get()).ok().filter(|url| !url.is_empty())?;
+        let claims = fields.get("claims_supported").and_then(|claims| serde_json::from_str::<Vec<String>>(claims.get()).ok());
+        let may_verify_email = claims.is_none_or(|claims| claims.iter().any(|claim| claim == "email_verified"));
         Some(Self { url, may_verify_email })
     }
 }
@@ -294,5 +297,21 @@ impl<K: Send + Sync + 'static> KeyCache<K> {
         let entry = Arc::new(Entry { source: source.clone(), state });
         entries.push(Arc::clone(&entry));
         entry
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn document_that_resets_the_recursion_limit_is_read_without_recursion() {
+        let (open, close) = ("[".repeat(120), "]".repeat(120));
+        let escaped = |text: String| text.replace('\\', r"\u005c").replace('"', r"\u0022");
+        let nested = (0..100).fold("1".to_owned(), |inner, _| format!(r#"{open}{{"$serde_json::private::RawValue":"{}"}}{close}"#, escaped(inner)));
+        let document = format!(r#"{{"userinfo_endpoint": "https://a.test", "claims_supported": {}, "other": {nested}}}"#, json!(["email"]));
+        assert_eq!(UserInfoEndpoint::of(document.as_bytes()), Some(UserInfoEndpoint { url: "https://a.test".into(), may_verify_email: false }));
     }
 }

@@ -82,7 +82,8 @@ fn parse(text: &str, node: &str) -> Result<Pod, String> {
     let annotations = metadata.annotations.get_or_insert_default();
     annotations.insert(labels::STATIC_SOURCE.to_owned(), "file".to_owned());
     annotations.insert(labels::STATIC_HASH.to_owned(), hash);
-    wheelhouse_kinds::core::pod::defaults::pod(&mut pod);
+    // A static pod starts before the node knows its cluster's minor, and must not change with it.
+    wheelhouse_kinds::core::pod::defaults::pod(&mut pod, wheelhouse_schema::Minor::UNRECORDED);
     Ok(pod)
 }
 

@@ -8,7 +8,7 @@ use anyhow::{Context, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
-use wheelhouse_apiserver::stored;
+use wheelhouse_objects::stored;
 use wheelhouse_schema::{FieldValidation, Minor, catalog_of, decode_value, normalise, protobuf};
 
 pub fn run(minor: Minor) -> anyhow::Result<()> {

@@ -42,7 +42,6 @@ pub(crate) use event::plain_line;
 pub(crate) use host_routes::{is_host_route, serve_host_route};
 pub use later::StreamPermit;
 pub use receipts::Receipts;
-pub use wheelhouse_maintenance::backup::receipts::Committed;
 
 /// A patch shows parts of the object, so events have it only from level `Request` on.
 pub(crate) const PATCH_PREFIX: &str = "patch.webhook.admission.k8s.io/";

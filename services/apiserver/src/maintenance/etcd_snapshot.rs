@@ -6,7 +6,6 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
 use wheelhouse_access::Decision;
 use wheelhouse_access::rbac::forbidden;
 use wheelhouse_base::{Revision, Timestamp};
-pub use wheelhouse_maintenance::etcd_snapshot::{Export, Exported};
 use wheelhouse_meta::Status;
 
 use crate::request::Answer;

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+pub(crate) use wheelhouse_maintenance::scrape::View;
 use wheelhouse_maintenance::scrape::{Scrape, Series};
-pub use wheelhouse_maintenance::scrape::{Source, View};
 use wheelhouse_objects::resource::Catalogue;
 use wheelhouse_runtime::metrics::{Collection, Labels};
 

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use wheelhouse_kinds::fleet::cluster::upgrade::Report;
+pub(crate) use wheelhouse_maintenance::version::Error;
 use wheelhouse_maintenance::version::{self, Order};
-pub use wheelhouse_maintenance::version::{Error, KIND_REMOVED};
 use wheelhouse_mvcc::{Fence, Snapshot};
-pub use wheelhouse_objects::version::{KEY, REFUSALS_KEY, Record, Unreadable, minor_of};
+pub(crate) use wheelhouse_objects::version::Record;
 use wheelhouse_runtime::boxed::BoxFuture;
 use wheelhouse_schema::Minor;
 

@@ -10,7 +10,7 @@ use wheelhouse_meta::field::{FieldError, Path};
 use wheelhouse_meta::gotext::quote;
 use wheelhouse_meta::gvk::{GroupKind, GroupVersion};
 use wheelhouse_objects::resource::{Resource, go_package};
-pub use wheelhouse_schema::json_type;
+pub(crate) use wheelhouse_schema::json_type;
 use wheelhouse_schema::{FieldValidation, Schema, decode, decode_value, protobuf, strict_error};
 
 use super::Answer;

@@ -10,7 +10,7 @@ pub mod strict;
 
 use http::{HeaderMap, Uri, header};
 use wheelhouse_meta::Status;
-pub use wheelhouse_objects::{path, query};
+pub(crate) use wheelhouse_objects::{path, query};
 
 /// What a step of a request gives, or the Status that ends it. Boxed because a Status is large and rare.
 pub type Answer<T> = Result<T, Box<Status>>;

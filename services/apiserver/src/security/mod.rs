@@ -274,7 +274,8 @@ impl Security {
             return decision.clone();
         }
         if !node::is_node(attributes.user) {
-            return authorizer::authorize(policy, None, attributes);
+            // Only the Node authorizer depends on the minor.
+            return authorizer::authorize(wheelhouse_schema::Minor::NEWEST, policy, None, attributes);
         }
         node_access::decide(policy, &self.nodes, &*self.store, attributes)
     }

@@ -100,7 +100,7 @@ async fn receipts_rebuild_the_events_that_the_policy_asked_for() {
     assert_eq!([annotation(&event, "revision"), annotation(&event, "committed-revision")], [(from + 3).to_string(), (from + 5).to_string()]);
 
     let receipts = cluster.server.receipts(from, cluster.revision()).await.unwrap();
-    assert_eq!((receipts.reached, receipts.unknown, receipts.anonymous), (from + 5, false, 0));
+    assert_eq!((receipts.reached, receipts.unknown), (from + 5, false));
     let rebuilt: Vec<Value> = receipts.entries.iter().map(|write| json!(write.to_entry())).collect();
     assert_eq!(field(&rebuilt, "verb"), ["create", "create", "deletecollection", "deletecollection"]);
     let last = &rebuilt[3];
@@ -120,7 +120,7 @@ async fn whole_restore_is_an_author_only_of_what_it_changed() {
     jane.call("POST", MAPS, config_map("orders", "old"), 201).await;
     let from = cluster.revision();
     jane.call("PATCH", &format!("{MAPS}/orders"), config_map("orders", "new"), 200).await;
-    let rewind = wheelhouse_apiserver::backup::rewinds::Rewind::new("joe".into(), target, cluster.revision(), SystemClock.now());
+    let rewind = wheelhouse_maintenance::backup::rewinds::Rewind::new("joe".into(), target, cluster.revision(), SystemClock.now());
     let load = wheelhouse_mvcc::Txn::default().delete("/registry/core/configmaps/default/orders");
     for txn in [load, rewind.record(&cluster.store.snapshot(), ReplicaId(REPLICA))] {
         cluster.store.commit(Command::Txn { txn, fence: None }).await.unwrap();

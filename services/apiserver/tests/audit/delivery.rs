@@ -2,9 +2,9 @@
 
 use wheelhouse_apiserver::audit::{HostRequest, HostRoutes};
 use wheelhouse_apiserver::etcd_snapshot::audit_read;
-use wheelhouse_apiserver::frozen;
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::Txn;
+use wheelhouse_objects::frozen;
 
 use super::*;
 

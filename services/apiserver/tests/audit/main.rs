@@ -22,12 +22,13 @@ use tokio::sync::{Notify, watch};
 use wheelhouse_access::audit::Policy;
 use wheelhouse_access::token::{Issuer, SigningKey};
 use wheelhouse_apiserver::audit::{Recorder, Room};
-use wheelhouse_apiserver::backup::{BackupStatus, Past, RecallError, Recalled, Visit};
 use wheelhouse_apiserver::body::Body;
-use wheelhouse_apiserver::{ApiServer, Catalogue, Config, ConnectionInfo, Credentials, Origin, Security, Shared, bootstrap};
+use wheelhouse_apiserver::{ApiServer, Config, ConnectionInfo, Credentials, Origin, Security, Shared, bootstrap};
 use wheelhouse_base::{Clock, Moment, Point, ReplicaId, Revision, SystemClock, Timestamp};
 use wheelhouse_kinds::registry::{Profile, Registry};
+use wheelhouse_maintenance::backup::{BackupStatus, Past, RecallError, Recalled, Visit};
 use wheelhouse_mvcc::{Command, KeyRange, Outcome, Snapshot};
+use wheelhouse_objects::resource::Catalogue;
 use wheelhouse_pki::{Authority, EcKey, Leaf, Subject, Usage, Validity};
 use wheelhouse_store::{CommitError, Leadership, MemoryStore, ReadError, Store, Watch, WatchError};
 

@@ -1,7 +1,8 @@
 //! The audit log has the request, and each write that a restore makes for it.
 
 use wheelhouse_access::token::{Issuer, SigningKey};
-use wheelhouse_apiserver::{ApiServer, Catalogue, Config, Credentials, Security, Shared, audit_log};
+use wheelhouse_apiserver::{ApiServer, Config, Credentials, Security, Shared, audit_log};
+use wheelhouse_objects::resource::Catalogue;
 use wheelhouse_pki::EcKey;
 
 use super::*;

@@ -2,9 +2,9 @@
 
 use futures::FutureExt;
 use wheelhouse_apiserver::Limits;
-use wheelhouse_apiserver::frozen::KEY;
 use wheelhouse_client::Identity;
 use wheelhouse_mvcc::{Outcome, Snapshot};
+use wheelhouse_objects::frozen::KEY;
 use wheelhouse_store::MemoryStore;
 
 use super::common::Options;

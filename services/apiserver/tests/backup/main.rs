@@ -24,13 +24,13 @@ use common::Harness;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use wheelhouse_apiserver::InProcess;
-use wheelhouse_apiserver::backup::{BackupStatus, Past, RecallError, Recalled};
 use wheelhouse_base::{Moment, Point, Revision, SystemClock, Timestamp};
 use wheelhouse_client::Client;
 use wheelhouse_controllers::account_token::{TokenController, TrackingController};
 use wheelhouse_controllers::effects::NoEffects;
 use wheelhouse_controllers::{Controllers, catalog};
 use wheelhouse_kinds::registry::{Profile, Registry};
+use wheelhouse_maintenance::backup::{BackupStatus, Past, RecallError, Recalled};
 use wheelhouse_mvcc::{Command, KeyRange, State, Txn};
 use wheelhouse_store::Store;
 

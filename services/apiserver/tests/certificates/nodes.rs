@@ -1,7 +1,8 @@
 //! What the Node authorizer and NodeRestriction let a kubelet do with certificate requests.
 
 use wheelhouse_access::token::{Issuer, SigningKey};
-use wheelhouse_apiserver::{ApiServer, Catalogue, Config, Credentials, Security, Shared, bootstrap};
+use wheelhouse_apiserver::{ApiServer, Config, Credentials, Security, Shared, bootstrap};
+use wheelhouse_objects::resource::Catalogue;
 use wheelhouse_store::{MemoryStore, Store};
 
 use super::*;

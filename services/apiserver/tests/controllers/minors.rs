@@ -1,7 +1,7 @@
 //! The controllers that differ between minors, and the conformance cases of DeviceTaintRule and StorageVersionMigration.
 
 use serde_json::{Value, json};
-use wheelhouse_apiserver::stored;
+use wheelhouse_objects::stored;
 use wheelhouse_schema::Minor;
 
 use super::{Cluster, DATABASES, DEFINITIONS};

@@ -15,12 +15,15 @@ use std::time::Duration;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
-use wheelhouse_apiserver::version::{self, Error, Record};
-use wheelhouse_apiserver::{Limits, frozen, stored};
+use wheelhouse_apiserver::Limits;
+use wheelhouse_apiserver::version;
 use wheelhouse_base::{Clock, ManualClock, ReplicaId, Revision, SystemClock};
 use wheelhouse_client::Identity;
 use wheelhouse_kinds::registry::{Profile, Registry};
+use wheelhouse_maintenance::version::Error;
 use wheelhouse_mvcc::{Command, KeyRange, Outcome, Snapshot, Txn};
+use wheelhouse_objects::version::Record;
+use wheelhouse_objects::{frozen, stored};
 use wheelhouse_schema::Minor;
 use wheelhouse_store::{CommitError, Leadership, ReadError, Store, Watch, WatchError};
 

@@ -49,7 +49,7 @@ async fn documents_follow_each_switch() {
 async fn a_cluster_without_a_record_stays_1_36_until_an_order() {
     let h = Harness::of(v(36)).await;
     assert_eq!(version::found(&h.server, v(37)).await.unwrap(), v(36));
-    assert!(!is_stored(&h, version::KEY));
+    assert!(!is_stored(&h, wheelhouse_objects::version::KEY));
     let expected = json!({"minor": "v1.36", "previous": null, "at": null, "order": "", "rollbackUntil": null});
     assert_eq!(h.get("/wheelhouse/version").await.expect(200), expected);
     assert_eq!(findings(&h, v(35)).await, ["AlwaysBlocks NoRollback "]);
@@ -100,7 +100,7 @@ async fn a_frozen_cluster_does_not_switch() {
 #[tokio::test]
 async fn a_record_of_a_newer_build_stops_all_requests() {
     let h = Harness::start().await;
-    put(&h, version::KEY, r#"{"minor":"v1.99","previous":"v1.98","at":1,"order":"a"}"#).await;
+    put(&h, wheelhouse_objects::version::KEY, r#"{"minor":"v1.99","previous":"v1.98","at":1,"order":"a"}"#).await;
     h.get(MAPS).await.expect_error(503, "upgrade the host");
     h.post(MAPS, &named("a")).await.expect(503);
     assert!(h.server.minor().is_err());

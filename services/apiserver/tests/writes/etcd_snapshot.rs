@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use wheelhouse_apiserver::etcd_snapshot::Export;
-use wheelhouse_apiserver::stored;
+use wheelhouse_maintenance::etcd_snapshot::Export;
+use wheelhouse_objects::stored;
 
 use super::old_records::store;
 use super::*;

@@ -1,6 +1,6 @@
 //! Rules for the metadata of every kind.
 
-use wheelhouse_apiserver::stored;
+use wheelhouse_objects::stored;
 
 use super::*;
 

@@ -1,8 +1,8 @@
 //! Invalid records from older builds are served, repaired and deleted.
 
 use http_body_util::BodyExt;
-use wheelhouse_apiserver::stored;
 use wheelhouse_mvcc::{Command, Txn};
+use wheelhouse_objects::stored;
 use wheelhouse_schema::{FieldValidation, decode, protobuf, struct_catalog};
 
 use super::*;

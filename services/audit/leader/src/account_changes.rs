@@ -13,11 +13,11 @@ use tokio::time::sleep;
 use uuid::Uuid;
 use wheelhouse_access::User;
 use wheelhouse_access::audit::{Entry, EntryStatus, OPERATOR, ObjectRef, annotation};
-use wheelhouse_apiserver::stored;
 use wheelhouse_base::{Revision, Timestamp};
 use wheelhouse_kinds::fleet::tenant::Quota;
 use wheelhouse_kinds::fleet::{API_VERSION, GROUP, Tenant};
 use wheelhouse_mvcc::{EventKind, KeyRange, KeyValue, Snapshot};
+use wheelhouse_objects::stored;
 
 use crate::ledger::Ledger;
 use crate::{Leading, Owner};

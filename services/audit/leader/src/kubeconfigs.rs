@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use k8s_openapi::api::core::v1::Secret;
 use wheelhouse_access::authn::credential::{SECRET_PREFIX, SECRET_TYPE};
-use wheelhouse_apiserver::stored;
 use wheelhouse_archive::ArchiveError;
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::time::{api_time, timestamp};
 use wheelhouse_mvcc::{KeyRange, KeyValue};
+use wheelhouse_objects::stored;
 
 use crate::notify::Occurrence;
 use crate::{Leading, Owner};

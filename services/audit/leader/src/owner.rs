@@ -1,11 +1,11 @@
 //! Whose log it is: a cluster's, or an account's.
 
 use serde_json::Value;
-use wheelhouse_apiserver::stored;
 use wheelhouse_audit_log::LogId;
 use wheelhouse_base::ClusterId;
 use wheelhouse_kinds::fleet::GROUP;
 use wheelhouse_mvcc::{KeyRange, KeyValue, Snapshot};
+use wheelhouse_objects::stored;
 
 /// Which of a replica's logs is meant.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

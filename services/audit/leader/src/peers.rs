@@ -24,7 +24,7 @@ use wheelhouse_base::{ClusterId, HostName, ReplicaId};
 use wheelhouse_kinds::fleet::ControlPlaneReplica;
 use wheelhouse_store::Store;
 
-use crate::calls::{Call, CallError, Peers, Refusal};
+use crate::calls::{Call, Peers, Refusal};
 use crate::stamp::Continuity;
 use crate::{HostAudit, Leading, Owner, ReplicaAudit, destinations};
 

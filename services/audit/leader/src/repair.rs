@@ -14,11 +14,11 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout};
 use wheelhouse_access::audit::{Entry, Receipt};
-use wheelhouse_apiserver::audit::Committed;
 use wheelhouse_audit_log::Reader;
 use wheelhouse_backup::keys::{self, FOUNDED, Founded};
 use wheelhouse_base::{Backoff, Revision, Timestamp};
 use wheelhouse_kinds::fleet::cluster::backup::OriginKind;
+use wheelhouse_maintenance::backup::receipts::Committed;
 use wheelhouse_mvcc::Snapshot;
 use wheelhouse_runtime::ticks::tick;
 

@@ -6,13 +6,13 @@
 use std::time::Duration;
 
 use anyhow::Context;
-use wheelhouse_apiserver::stored;
 use wheelhouse_base::{ClusterId, Timestamp};
 use wheelhouse_fleet::effects::{unwrap_bundle, wrap_bundle};
 use wheelhouse_fleet::names::{BUNDLE_KEY, BUNDLE_TYPE, CLUSTER_LABEL};
 use wheelhouse_fleet::{client_secrets, rotation};
 use wheelhouse_kinds::fleet::{AccountSettings, Destinations, SYSTEM_NAMESPACE};
 use wheelhouse_mvcc::{KeyRange, Snapshot, Txn};
+use wheelhouse_objects::stored;
 use wheelhouse_pki::{Authority, ClusterBundle, RsaKey, SealingKey, Validity};
 
 use super::system_state::Edit;

@@ -8,7 +8,6 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use wheelhouse_apiserver::stored;
 use wheelhouse_base::{ClusterId, HostName, ReplicaId, Timestamp};
 use wheelhouse_fleet::client_secrets;
 use wheelhouse_fleet::cluster::custody::bundle_secret;
@@ -23,6 +22,7 @@ use wheelhouse_kinds::fleet::{
 };
 use wheelhouse_kinds::time::api_time;
 use wheelhouse_mvcc::{Command, DeleteRange, KeyRange, Op, Snapshot, State, Txn};
+use wheelhouse_objects::stored;
 use wheelhouse_pki::{ClusterBundle, SealError, SealingKey};
 
 use crate::escrow::Escrowed;

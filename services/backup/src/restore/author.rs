@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use tokio::time::{sleep, timeout};
 use wheelhouse_access::audit::SERVICE_USER;
-use wheelhouse_apiserver::backup::rewinds::Rewind;
 use wheelhouse_base::{Point, Revision};
 use wheelhouse_kinds::fleet::cluster::backup::{Origin, OriginKind};
 use wheelhouse_kinds::fleet::{Annotation, ControlPlaneReplica, GROUP, SYSTEM_NAMESPACE, VERSION, annotations};
+use wheelhouse_maintenance::backup::rewinds::Rewind;
 use wheelhouse_mvcc::Txn;
 
 use super::step::Ending;

@@ -3,13 +3,12 @@
 use std::time::Duration;
 
 use tokio::time::sleep;
-use wheelhouse_apiserver::backup::RecallError;
-use wheelhouse_apiserver::version;
 use wheelhouse_archive::{Archive, Bucket, Recalled, Selection};
 use wheelhouse_base::{Moment, Point, Revision, Timestamp};
 use wheelhouse_kinds::fleet::annotations::UNDELETED;
 use wheelhouse_kinds::fleet::cluster::backup::{Origin, OriginKind};
 use wheelhouse_kinds::fleet::cluster::settings::table::FILL_VOLUMES;
+use wheelhouse_maintenance::backup::RecallError;
 use wheelhouse_mvcc::{Command, Txn};
 use wheelhouse_schema::Minor;
 
@@ -36,7 +35,7 @@ impl Restorer<'_> {
         }
         let Some(origin) = origin else { return false };
         if origin.kind == OriginKind::Import {
-            self.persist("open the import", None, || wheelhouse_apiserver::import::open(&*self.replica.store)).await;
+            self.persist("open the import", None, || wheelhouse_maintenance::import::open(&*self.replica.store)).await;
             return false;
         }
         let id = origin.id();
@@ -93,8 +92,8 @@ impl Restorer<'_> {
         });
         let mut begin = Txn::default().put(FROZEN, keys::encode(&Marker::Founding { founded }));
         // Before any object, because a replica reports its minor as soon as it has the objects that every cluster has.
-        if let Some(record) = wanted.get(version::KEY.as_bytes()) {
-            begin = begin.put(version::KEY, record.value.clone());
+        if let Some(record) = wanted.get(wheelhouse_objects::version::KEY.as_bytes()) {
+            begin = begin.put(wheelhouse_objects::version::KEY, record.value.clone());
         }
         self.persist("freeze the API", Some(id), || self.loader.commit(begin.clone())).await;
         if self.state().revision() < founded.revision {

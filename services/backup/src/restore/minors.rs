@@ -7,12 +7,13 @@
 //! | A clone | That of its moment, or a newer one on request |
 //! | An undeleted or recovered cluster | That of the archived record |
 
-use wheelhouse_apiserver::backup::RecallError;
-use wheelhouse_apiserver::version::{self, KEY, minor_of};
+use wheelhouse_apiserver::version;
 use wheelhouse_base::Point;
 use wheelhouse_kinds::fleet::cluster::backup::{Origin, OriginKind};
 use wheelhouse_kinds::fleet::control_plane_replica::ReplicaSpec;
+use wheelhouse_maintenance::backup::RecallError;
 use wheelhouse_mvcc::Snapshot;
+use wheelhouse_objects::version::{KEY, minor_of};
 use wheelhouse_schema::Minor;
 
 use super::Restorer;
@@ -40,7 +41,7 @@ impl Restorer<'_> {
             self.drop_hidden(wanted, state, then);
         }
         if minor != Minor::UNRECORDED {
-            wanted.insert(KEY.into(), Record { value: version::Record::new(minor, point.time).encode(), expires: false });
+            wanted.insert(KEY.into(), Record { value: wheelhouse_objects::version::Record::new(minor, point.time).encode(), expires: false });
         }
         Ok(minor)
     }

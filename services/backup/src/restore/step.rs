@@ -10,9 +10,9 @@
 
 use std::time::Duration;
 
-use wheelhouse_apiserver::backup::RecallError;
 use wheelhouse_base::{Moment, Point, Revision};
 use wheelhouse_kinds::fleet::cluster::backup::{RestorePhase, RestoreStatus};
+use wheelhouse_maintenance::backup::RecallError;
 use wheelhouse_store::CommitError;
 
 use crate::NO_ARCHIVE;

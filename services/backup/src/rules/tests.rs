@@ -179,7 +179,7 @@ fn claim_without_its_old_volume_keeps_the_one_that_pods_use_now() {
 
 #[test]
 fn restore_keeps_the_present_minor_and_recovery_takes_the_archived_one_without_its_journal() {
-    let key = Bytes::from(wheelhouse_apiserver::version::KEY);
+    let key = Bytes::from(wheelhouse_objects::version::KEY);
     let with = |record: &'static str| holding([(key.clone(), Bytes::from(record)), (Bytes::from(keys::UPGRADED), Bytes::from(record))].into_iter());
     let values = |records: Records| records.into_iter().map(|(key, record)| (key, record.value)).collect::<Vec<_>>();
     assert_eq!(values(in_place(&with("then"), &with("now")).records), [(key.clone(), Bytes::from("now"))]);

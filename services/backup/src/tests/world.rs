@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use wheelhouse_access::token::{Issuer, SigningKey};
-use wheelhouse_apiserver::{ApiServer, Catalogue, Config, Credentials, InProcess, Security, Shared, stored};
+use wheelhouse_apiserver::{ApiServer, Config, Credentials, InProcess, Security, Shared};
 use wheelhouse_archive::{Bucket, RecoveryKey};
 use wheelhouse_base::{Clock, ClusterId, HostName, ReplicaId, Revision, Term};
 use wheelhouse_client::{Client, Identity};
@@ -23,6 +23,8 @@ use wheelhouse_kinds::fleet::control_plane_replica::{ClusterRef, ReplicaSpec};
 use wheelhouse_kinds::fleet::system_registry;
 use wheelhouse_kinds::registry::{Profile, Registry};
 use wheelhouse_mvcc::{Command, Txn};
+use wheelhouse_objects::resource::Catalogue;
+use wheelhouse_objects::stored;
 use wheelhouse_pki::{ClusterBundle, RsaKey, SealingKey, certificates_from_pem};
 use wheelhouse_store::{MemoryStore, Store};
 
@@ -138,8 +140,7 @@ impl MemoryGroup {
         let issuer = Issuer { url: "https://kubernetes.default.svc".into(), audiences: Vec::new(), signing, retired: Vec::new() };
         let credentials = Credentials::new(certificates_from_pem(&self.bundle.trusted_client_cas()), issuer);
         let security = Security::new(self.store.clone(), Arc::clone(&self.clock), credentials);
-        let registry =
-            if self.bundle.cluster.is_system() { system_registry() } else { Registry::of(Profile::Tenant, wheelhouse_schema::Minor::UNRECORDED) };
+        let registry = if self.bundle.cluster.is_system() { system_registry() } else { Registry::of(Profile::Tenant, Default::default()) };
         ApiServer::new(Config::default(), self.store.clone(), Shared::new(Catalogue::new(registry)), security)
     }
 }

@@ -4,10 +4,6 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use serde_json::Value;
-use wheelhouse_apiserver::backup::RecallError;
-use wheelhouse_apiserver::stored::Meta;
-use wheelhouse_apiserver::volume_copies::waiting::SELECTED_NODE;
-use wheelhouse_apiserver::volume_copies::{self as volumes, CLAIMS_PREFIX};
 use wheelhouse_apiserver::volumes::VolumeRequest;
 use wheelhouse_archive::{Archive, Repository, ResticFile};
 use wheelhouse_base::ClusterId;
@@ -19,9 +15,13 @@ use wheelhouse_kinds::core::persistentvolume::node_disk::claim_uid;
 use wheelhouse_kinds::core::persistentvolumeclaim::backup::volume_name;
 use wheelhouse_kinds::fleet::SYSTEM_NAMESPACE;
 use wheelhouse_kinds::fleet::cluster::backup::OriginKind;
+use wheelhouse_maintenance::backup::RecallError;
+use wheelhouse_maintenance::volume_copies::waiting::SELECTED_NODE;
+use wheelhouse_maintenance::volume_copies::{self as volumes, CLAIMS_PREFIX};
 use wheelhouse_meta::Status;
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::KeyRange;
+use wheelhouse_objects::stored::Meta;
 
 use super::{Answer, Manifest, VolumeBackups, manifest_name, read_file, read_password, refusal, unavailable};
 use crate::NO_ARCHIVE;

@@ -6,11 +6,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use wheelhouse_apiserver::volume_copies::{self as volumes, CLAIMS_PREFIX, Copies};
 use wheelhouse_archive::{ArchiveError, RepositoryListing, shortened};
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::core::persistentvolume::copies::{CopyId, Mode, Volume};
 use wheelhouse_kinds::core::persistentvolumeclaim::backup::volume_name;
+use wheelhouse_maintenance::volume_copies::{self as volumes, CLAIMS_PREFIX, Copies};
 use wheelhouse_mvcc::{KeyRange, Snapshot};
 
 use super::{VolumeBackups, manifest_name, takes_copies};

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use futures::{StreamExt, TryStreamExt, stream};
-use wheelhouse_apiserver::backup::RecallError;
-use wheelhouse_apiserver::volume_copies::Copies;
 use wheelhouse_archive::{Archive, ArchiveError, RepositoryListing};
 use wheelhouse_kinds::core::persistentvolume::copies::{CopyId, VolumeCopy};
 use wheelhouse_kinds::fleet::cluster::settings::table::VOLUME_BACKUPS;
+use wheelhouse_maintenance::backup::RecallError;
+use wheelhouse_maintenance::volume_copies::Copies;
 
 use super::{MANIFEST_PREFIX, Manifest, VolumeBackups, manifest_name};
 use crate::past::for_tenant;

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use serde_json::{Map, Value, json};
 use tokio::time::{Instant, sleep, sleep_until};
-use wheelhouse_apiserver::volume_copies::{self as volumes, Copies, NODES_PREFIX, VOLUMES_PREFIX, waiting};
 use wheelhouse_archive::shortened;
 use wheelhouse_base::Timestamp;
 use wheelhouse_client::{Client, PatchKind};
@@ -16,6 +15,7 @@ use wheelhouse_kinds::core::persistentvolume::copies::{Mode, STATE_ANNOTATION, V
 use wheelhouse_kinds::core::persistentvolume::node_disk;
 use wheelhouse_kinds::fleet::conditions::{Reading, VOLUMES_COPIED, reason};
 use wheelhouse_kinds::plan::DeleteOptions;
+use wheelhouse_maintenance::volume_copies::{self as volumes, Copies, NODES_PREFIX, VOLUMES_PREFIX, waiting};
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::{KeyRange, Snapshot, Txn};
 use wheelhouse_runtime::metrics::Gauge;

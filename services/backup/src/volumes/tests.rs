@@ -6,8 +6,6 @@ use std::time::Duration;
 use bytes::Bytes;
 use serde_json::{Value, json};
 use tokio::sync::watch;
-use wheelhouse_apiserver::parsers::query::Query;
-use wheelhouse_apiserver::volume_copies::{self as volumes, Copies};
 use wheelhouse_apiserver::volumes::{VolumeRequest, VolumeRoutes};
 use wheelhouse_base::{ClusterId, Moment, Point};
 use wheelhouse_fleet::names::{BUNDLE_KEY, bundle_name};
@@ -15,7 +13,9 @@ use wheelhouse_kinds::core::persistentvolume::copies::protocol::ORDER_PREFIX;
 use wheelhouse_kinds::core::persistentvolume::copies::{CopyId, Volume};
 use wheelhouse_kinds::fleet::SYSTEM_NAMESPACE;
 use wheelhouse_kinds::fleet::cluster::backup::Origin;
+use wheelhouse_maintenance::volume_copies::{self as volumes, Copies};
 use wheelhouse_mvcc::Txn;
+use wheelhouse_objects::query::Query;
 use wheelhouse_pki::sha256_hex;
 use wheelhouse_store::Store;
 

@@ -1,12 +1,12 @@
 //! Takes a copy from the node of its volume, while an order is open.
 
 use bytes::Bytes;
-use wheelhouse_apiserver::volume_copies as volumes;
 use wheelhouse_apiserver::volumes::VolumeRequest;
 use wheelhouse_archive::{ArchiveError, Repository, ResticFile};
 use wheelhouse_kinds::core::persistentvolume::copies::protocol::{Done, Listed, Report, Ticket};
 use wheelhouse_kinds::core::persistentvolume::copies::{Copies, CopyId, Mode, Volume, VolumeCopy};
 use wheelhouse_kinds::fleet::cluster::settings::table::VOLUME_BACKUP_QUOTA;
+use wheelhouse_maintenance::volume_copies as volumes;
 use wheelhouse_meta::Status;
 
 use super::{

@@ -7,8 +7,9 @@ use clap::builder::{PossibleValuesParser, TypedValueParser};
 use serde_json::{Value, json};
 use wheelhouse_client::{Client, PatchKind};
 use wheelhouse_fleet::names::bundle_name;
-use wheelhouse_fleet::rotation::{Action, KeyKind, KeyStatus, Phase, Request, Status, operator};
+use wheelhouse_fleet::rotation::{Action, KeyStatus, Phase, Request, Status, operator};
 use wheelhouse_kinds::fleet::SYSTEM_NAMESPACE;
+use wheelhouse_pki::KeyKind;
 use wheelhouse_tenant_api::draw::Draw;
 
 use super::host::refused;

@@ -9,9 +9,10 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use wheelhouse_kinds::fleet::node_group::{Launch, NodeGroupSpec, Provider as Name};
 use wheelhouse_node_groups::cluster::Join;
-use wheelhouse_node_groups::provider::{Found, Mark, Owner, Provider, ProviderError, Registration, Shape};
+use wheelhouse_node_groups::provider::{Found, Mark, Owner, Provider, ProviderError, Shape};
 use wheelhouse_node_groups::user_data;
 use wheelhouse_node_groups::world::{Instance, Notice, Phase};
+use wheelhouse_tenant_types::offer::Registration;
 
 use crate::config::{Scope, Settings};
 use crate::error::{code_of, explain, is_missing};

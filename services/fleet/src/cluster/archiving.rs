@@ -15,7 +15,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde_json::json;
 use wheelhouse_kinds::fleet::cluster::backup::OriginKind;
-use wheelhouse_kinds::fleet::conditions::{self, ARCHIVED, READY, Reading, reason};
+use wheelhouse_kinds::fleet::conditions::{self, ARCHIVED, Reading, reason};
 use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica, Host, SYSTEM_NAMESPACE, annotations};
 use wheelhouse_kinds::plan::Operation;
 

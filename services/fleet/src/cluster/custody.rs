@@ -79,7 +79,7 @@ pub(super) fn withdraw_offer(subject: &Subject<'_>) -> Option<Operation> {
     Some(Operation::Delete { resource: CONFIG_MAPS, key: Key::new(namespace, name), options: DeleteOptions::default() })
 }
 
-/// Keeps a deleted cluster's keys, and offers its tenant to undelete it if it has an archive. The host's `backup::purge` destroys both later.
+/// Keeps a deleted cluster's keys, and offers its tenant to undelete it if it has an archive. `wheelhouse_backup::purge` destroys both later.
 ///
 /// The keys stay also without an offer, because the purge finds a cluster's objects in the bucket only through them.
 pub(super) fn keep_for_undelete(subject: &Subject<'_>, secret: &Secret) -> Vec<Operation> {

@@ -14,9 +14,10 @@ use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::fleet::ControlPlaneReplica;
 use wheelhouse_kinds::fleet::cluster::ClusterStatus;
-use wheelhouse_kinds::fleet::cluster::upgrade::{AppliedVersion, Minor, Upgrade, UpgradePhase, UpgradeStatus};
+use wheelhouse_kinds::fleet::cluster::upgrade::{AppliedVersion, Upgrade, UpgradePhase, UpgradeStatus};
 use wheelhouse_kinds::fleet::conditions::{self, READY, reason};
 use wheelhouse_kinds::plan::{Operation, Plan};
+use wheelhouse_schema::Minor;
 
 use super::{Subject, replicas};
 

@@ -26,7 +26,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use wheelhouse_kinds::fleet::{Annotation, annotations};
-pub use wheelhouse_pki::KeyKind;
+pub(crate) use wheelhouse_pki::KeyKind;
 
 pub use driver::Driver;
 

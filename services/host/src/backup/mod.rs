@@ -3,12 +3,4 @@
 pub mod probe;
 pub mod recover;
 
-pub use wheelhouse_backup::{Backups, export};
-
-/// Destroys what remains of deleted clusters once they can no longer be undeleted.
-pub mod purge {
-    /// Purges, and checks the archives of stopped clusters, until it is dropped.
-    pub async fn run(host: &crate::host::Host, system: wheelhouse_client::Client) {
-        wheelhouse_backup::purge::run(&host.service, system).await;
-    }
-}
+pub(crate) use wheelhouse_backup::export;

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use wheelhouse_backup::recover::{FirstHost, REHEARSAL_MARKER, REHEARSAL_NOTICE, Recovery};
-pub use wheelhouse_backup::recover::{Purpose, check, create_key};
+pub(crate) use wheelhouse_backup::recover::{check, create_key};
 use wheelhouse_base::Moment;
 
 use crate::config::Init;

@@ -8,13 +8,14 @@ use std::sync::Arc;
 
 use tonic::Code;
 use tonic::metadata::MetadataMap;
-use wheelhouse_apiserver::etcd_snapshot::{Export, ExportRequest, Exported, audit_read};
-use wheelhouse_apiserver::version::minor_of;
+use wheelhouse_apiserver::etcd_snapshot::{ExportRequest, audit_read};
 use wheelhouse_apiserver::{ApiServer, ConnectionInfo};
 use wheelhouse_etcd::{Admission, Read, SnapshotPolicy};
 use wheelhouse_etcd_file::{SnapshotFile, Translated};
+use wheelhouse_maintenance::etcd_snapshot::{Export, Exported};
 use wheelhouse_meta::{GroupResource, Status};
 use wheelhouse_mvcc::Snapshot;
+use wheelhouse_objects::version::minor_of;
 use wheelhouse_runtime::budget::{Account, Charge};
 
 /// The ALPN name of HTTP/2 with snapshots. `services/cli/src/commands/etcd.rs` offers it.

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wheelhouse_replication::GroupId;
+use wheelhouse_rocks::GroupId;
 
 use super::Host;
 use crate::directory::ReplicaFile;

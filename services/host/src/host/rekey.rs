@@ -14,7 +14,7 @@ use wheelhouse_client::PatchKind;
 use wheelhouse_fleet::rotation::Revisions;
 use wheelhouse_kinds::fleet::{GROUP, SYSTEM_NAMESPACE, VERSION, annotations};
 use wheelhouse_pki::ClusterBundle;
-use wheelhouse_replication::GroupId;
+use wheelhouse_rocks::GroupId;
 use wheelhouse_store::Store;
 
 use super::{AT_ONCE, Entry, Host};

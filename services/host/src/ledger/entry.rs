@@ -5,10 +5,10 @@ use std::sync::Arc;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use wheelhouse_apiserver::stored;
 use wheelhouse_base::Timestamp;
 use wheelhouse_mvcc::command::prefix_end;
 use wheelhouse_mvcc::{KeyValue, Snapshot, Txn};
+use wheelhouse_objects::stored;
 
 pub(super) const TOKEN_SECRET_TYPE: &str = "kubernetes.io/service-account-token";
 

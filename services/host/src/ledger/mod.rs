@@ -80,7 +80,7 @@ impl StoredLedger {
         for _ in 0..MAX_CONFLICTS {
             let state = self.store.barrier().await.map_err(|error| failed(error.to_string()))?;
             // A restore writes back the records that it has read at its start.
-            let frozen = wheelhouse_apiserver::frozen::KEY;
+            let frozen = wheelhouse_objects::frozen::KEY;
             if state.get(frozen.as_bytes()).is_some() {
                 return Err(failed("the cluster is being restored or loaded".to_owned()));
             }

@@ -1,8 +1,8 @@
 use std::time::Duration;
 
 use wheelhouse_apiserver::security::ledger;
-use wheelhouse_apiserver::stored;
 use wheelhouse_base::{ManualClock, Timestamp};
+use wheelhouse_objects::stored;
 use wheelhouse_store::MemoryStore;
 
 use super::*;

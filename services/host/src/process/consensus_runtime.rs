@@ -71,8 +71,9 @@ mod tests {
 
     use wheelhouse_base::{ClusterId, HostName, ReplicaId, SystemClock};
     use wheelhouse_mvcc::{Command, Txn};
-    use wheelhouse_replication::{DataKey, GroupManager, HostDisk, HostParts, MemoryNetwork, ReplicaSpec, Start};
+    use wheelhouse_replication::{GroupManager, HostParts, MemoryNetwork, ReplicaSpec, Start};
     use wheelhouse_rocks::MemoryDisk;
+    use wheelhouse_rocks::{DataKey, HostDisk};
     use wheelhouse_store::Store;
 
     use super::*;

@@ -15,10 +15,10 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use tokio::sync::watch;
-use wheelhouse_apiserver::definition_limit::DefinitionLimit;
 use wheelhouse_base::Revision;
 use wheelhouse_controllers::Backlog;
 use wheelhouse_mvcc::KeyRange;
+use wheelhouse_objects::definition_limit::DefinitionLimit;
 use wheelhouse_runtime::{Metrics, Stop};
 use wheelhouse_store::{ReadError, Store};
 

@@ -11,12 +11,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::StreamExt;
 use serde_json::Value;
+use wheelhouse_apiserver::ApiServer;
 use wheelhouse_apiserver::nodes::Kubelet;
-use wheelhouse_apiserver::usage_history::{KEY_PREFIX, Levels, NodeTotals};
-use wheelhouse_apiserver::{ApiServer, stored};
 use wheelhouse_base::{Clock, Revision, SystemClock};
+use wheelhouse_maintenance::usage_history::{KEY_PREFIX, Levels, NodeTotals};
 use wheelhouse_meta::Quantity;
 use wheelhouse_mvcc::{KeyRange, KeyValue, Snapshot};
+use wheelhouse_objects::stored;
 use wheelhouse_runtime::Stop;
 use wheelhouse_scheduler::SchedulerMetrics;
 use wheelhouse_store::Store;
@@ -135,7 +136,7 @@ async fn measure_node(server: &ApiServer, record: &KeyValue) -> Option<NodeTotal
 #[cfg(test)]
 mod tests {
     use serde_json::json;
-    use wheelhouse_apiserver::usage_history::UsageHistory;
+    use wheelhouse_maintenance::usage_history::UsageHistory;
     use wheelhouse_mvcc::{Command, Txn};
     use wheelhouse_store::MemoryStore;
 

@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use wheelhouse_base::{ClusterId, HostName, ReplicaId, SystemClock};
 use wheelhouse_mvcc::{Command, Txn};
-use wheelhouse_replication::{DataKey, GroupManager, HostDisk, HostParts, Limits, MemoryNetwork, ReplicaSpec, ReplicatedStore, Start};
+use wheelhouse_replication::{GroupManager, HostParts, Limits, MemoryNetwork, ReplicaSpec, ReplicatedStore, Start};
 use wheelhouse_rocks::MemoryDisk;
+use wheelhouse_rocks::{DataKey, HostDisk};
 use wheelhouse_store::Store;
 
 const HOSTS: u64 = 3;

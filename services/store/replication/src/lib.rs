@@ -70,4 +70,3 @@ pub use raft_runtime::seed;
 pub use store::{ReplicaState, ReplicatedStore};
 pub use stream_transport::{BoxedIo, Dial, Io, StreamTransport};
 pub use transport::{BEAT_ACK_TIMEOUT, FrameReceiver, MAX_FRAME_BYTES, NotSent, PeerTransport};
-pub use wheelhouse_rocks::{DataKey, GroupId, HostDisk};

@@ -19,9 +19,9 @@ use std::time::Duration;
 use wheelhouse_base::{ClusterId, HostName, ManualClock, ReplicaId};
 use wheelhouse_mvcc::{Command, Outcome, Txn};
 use wheelhouse_replication::{
-    DataKey, GroupId, GroupManager, HostParts, Limits, LogLimits, MembershipError, MemoryNetwork, ReplicaSpec, ReplicaState, ReplicatedStore, Role,
-    Start, StartError,
+    GroupManager, HostParts, Limits, LogLimits, MembershipError, MemoryNetwork, ReplicaSpec, ReplicaState, ReplicatedStore, Role, Start, StartError,
 };
+use wheelhouse_rocks::{DataKey, GroupId};
 use wheelhouse_rocks::{HostDisk, MemoryDisk};
 use wheelhouse_store::Store;
 

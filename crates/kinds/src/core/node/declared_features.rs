@@ -3,7 +3,7 @@
 //! The scheduler, admission and the kubelet share these rules. All lists are sorted by name, as Kubernetes' messages are.
 
 use k8s_openapi::api::core::v1::{Node, PodSpec, ResourceRequirements};
-use wheelhouse_meta::quantity::Quantity;
+use wheelhouse_schema::quantity::Quantity;
 
 use crate::core::pod::restart::all_may_restart;
 use crate::core::pod::validate::containers::is_sidecar;

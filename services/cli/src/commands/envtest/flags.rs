@@ -5,8 +5,9 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use clap::{Arg, CommandFactory, FromArgMatches};
-use wheelhouse_apiserver::{Config, ServiceNetwork};
+use wheelhouse_apiserver::Config;
 use wheelhouse_base::cidr::{self, IpNet};
+use wheelhouse_kinds::framework::service_network::ServiceNetwork;
 use wheelhouse_meta::duration::GoDuration;
 
 use super::access::AccessFlags;

@@ -1,13 +1,13 @@
 //! `--dry-run`: runs the service's own checks and translation on this machine, and sends nothing.
 
 use serde_json::{Value, json};
-use wheelhouse_apiserver::ServiceNetwork;
 use wheelhouse_apiserver::bootstrap::dual_stack_range;
-use wheelhouse_apiserver::import::DryRun;
 use wheelhouse_base::{Clock, SystemClock, cidr};
 use wheelhouse_kinds::fleet::API_VERSION;
 use wheelhouse_kinds::fleet::cluster::ClusterKind;
+use wheelhouse_kinds::framework::service_network::ServiceNetwork;
 use wheelhouse_kinds::{Kind, RequestContext, Typed};
+use wheelhouse_maintenance::import::DryRun;
 use wheelhouse_schema::Minor;
 use wheelhouse_tenant_types::ImportReport;
 

@@ -6,9 +6,9 @@ use std::path::Path;
 use bytes::Bytes;
 use serde_json::Value;
 use serde_json::value::RawValue;
-use wheelhouse_apiserver::version::KEY as VERSION_KEY;
 use wheelhouse_base::Revision;
 use wheelhouse_etcd_file::Contents;
+use wheelhouse_objects::version::KEY as VERSION_KEY;
 use wheelhouse_schema::{protobuf, struct_catalog};
 use wheelhouse_tenant_types::parse;
 

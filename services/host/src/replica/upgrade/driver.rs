@@ -4,13 +4,15 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
-use wheelhouse_apiserver::version::{self, Error, KIND_REMOVED, Record};
+use wheelhouse_apiserver::version;
 use wheelhouse_backup::Loader;
 use wheelhouse_backup::keys::{self, UPGRADED};
 use wheelhouse_base::{Backoff, Term};
 use wheelhouse_kinds::fleet::cluster::upgrade::{Report, Severity, Upgrade, UpgradePhase, UpgradeStatus};
 use wheelhouse_kinds::fleet::control_plane_replica::ReplicaSpec;
+use wheelhouse_maintenance::version::{Error, KIND_REMOVED};
 use wheelhouse_mvcc::{Fence, Txn};
+use wheelhouse_objects::version::Record;
 use wheelhouse_store::Store;
 
 use super::Applied;
@@ -108,7 +110,7 @@ impl<'a> Upgrader<'a> {
             loader.commit(Txn::default().put(UPGRADED, keys::encode(&journal))).await.map_err(|error| Error::Store(error.to_string()))?;
             return Ok(Outcome::Done);
         }
-        let (from, to) = order.minors().ok_or(version::Unreadable)?;
+        let (from, to) = order.minors().ok_or(wheelhouse_objects::version::Unreadable)?;
         match step {
             Step::Switch => {
                 let switched = version::switch(server, &order.id, from, to, order.force, fence).await;

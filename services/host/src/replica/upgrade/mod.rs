@@ -13,13 +13,13 @@ mod step;
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
-use wheelhouse_apiserver::version::{KEY, Record};
 use wheelhouse_backup::keys;
 use wheelhouse_base::{Revision, Timestamp};
 use wheelhouse_kinds::fleet::cluster::upgrade::{AppliedVersion, UpgradeStatus};
 use wheelhouse_kinds::fleet::control_plane_replica::ReplicaSpec;
 use wheelhouse_kinds::time::api_time;
 use wheelhouse_mvcc::Snapshot;
+use wheelhouse_objects::version::{KEY, Record};
 use wheelhouse_schema::Minor;
 use wheelhouse_store::Store;
 

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use k8s_openapi::api::resource::v1::{DeviceAttribute, DeviceTaint};
 use wheelhouse_controllers::resource_claim::taints::tolerates;
 use wheelhouse_kinds::validation::items;
-use wheelhouse_meta::quantity::Quantity;
 use wheelhouse_schema::Gate;
+use wheelhouse_schema::quantity::Quantity;
 
 use super::capacity::{self, amount};
 use super::claims::Usage;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use k8s_openapi::api::resource::v1::{self as api, CapacityRequestPolicyRange, DeviceCapacity};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity as ApiQuantity;
 use wheelhouse_kinds::validation::items;
-use wheelhouse_meta::quantity::Quantity;
+use wheelhouse_schema::quantity::Quantity;
 
 /// The API server stores only quantities that parse.
 pub(super) fn amount(quantity: &ApiQuantity) -> Quantity {

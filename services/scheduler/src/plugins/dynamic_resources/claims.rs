@@ -11,7 +11,7 @@ use k8s_openapi::api::resource::v1::{AllocationResult, ResourceClaim};
 use wheelhouse_base::Revision;
 use wheelhouse_controllers::resource_claim::references;
 use wheelhouse_kinds::view::Key;
-use wheelhouse_meta::quantity::Quantity;
+use wheelhouse_schema::quantity::Quantity;
 
 use super::capacity::amount;
 use super::inventory::device_id;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use k8s_openapi::api::core::v1::NodeSelector;
 use k8s_openapi::api::resource::v1::{self as api, DeviceAttribute, ResourceSlice};
 use wheelhouse_kinds::validation::{items, text};
-use wheelhouse_meta::quantity::Quantity;
+use wheelhouse_schema::quantity::Quantity;
 use wheelhouse_schema::{Gate, Minor};
 
 use super::Failure;

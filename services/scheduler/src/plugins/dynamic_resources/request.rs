@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use k8s_openapi::api::resource::v1::{DeviceClass, DeviceRequest, DeviceSelector, DeviceSubRequest, DeviceToleration, ResourceClaim};
 use wheelhouse_kinds::validation::{items, text};
-use wheelhouse_meta::quantity::Quantity;
 use wheelhouse_schema::Gate;
+use wheelhouse_schema::quantity::Quantity;
 
 use super::capacity::amount;
 use super::meter::{LOOKUP, Meter};

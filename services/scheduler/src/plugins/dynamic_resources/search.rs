@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use k8s_openapi::api::resource::v1::DeviceAttribute;
-use wheelhouse_meta::quantity::Quantity;
+use wheelhouse_schema::quantity::Quantity;
 
 use super::candidates::{Candidate, Choice, Offer, Offers};
 use super::inventory::{Device, Group};

@@ -6,7 +6,8 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use wheelhouse_base::{ClusterId, HostName, ManualClock, ReplicaId};
 use wheelhouse_mvcc::{Command, Txn};
-use wheelhouse_replication::{DataKey, GroupManager, HostParts, Limits, MemoryNetwork, ReplicaSpec, ReplicatedStore, Start};
+use wheelhouse_replication::{GroupManager, HostParts, Limits, MemoryNetwork, ReplicaSpec, ReplicatedStore, Start};
+use wheelhouse_rocks::DataKey;
 use wheelhouse_rocks::{HostDisk, MemoryDisk};
 use wheelhouse_store::Store;
 

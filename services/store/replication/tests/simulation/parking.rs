@@ -13,7 +13,8 @@ use rand::{RngExt, SeedableRng};
 use tokio::time::{Instant, sleep};
 use wheelhouse_base::{ClusterId, HostName, ManualClock, ReplicaId, Term};
 use wheelhouse_mvcc::{Command, Txn};
-use wheelhouse_replication::{DataKey, GroupId, GroupManager, HostParts, Limits, MemoryNetwork, ReplicaSpec, ReplicatedStore, Start};
+use wheelhouse_replication::{GroupManager, HostParts, Limits, MemoryNetwork, ReplicaSpec, ReplicatedStore, Start};
+use wheelhouse_rocks::{DataKey, GroupId};
 use wheelhouse_rocks::{HostDisk, MemoryDisk};
 use wheelhouse_store::Store;
 

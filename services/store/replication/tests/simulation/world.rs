@@ -13,7 +13,8 @@ use tokio::time::{Instant, sleep};
 use wheelhouse_base::{ClusterId, HostName, ManualClock, ReplicaId};
 use wheelhouse_history::{Claim, Mark, Read, Step, Write, WriteResult};
 use wheelhouse_mvcc::{Command, Fence, KeyRange, Outcome, Snapshot, Txn};
-use wheelhouse_replication::{DataKey, GroupManager, HostParts, Limits, LogLimits, MemoryNetwork, ReplicaSpec, ReplicatedStore, Start};
+use wheelhouse_replication::{GroupManager, HostParts, Limits, LogLimits, MemoryNetwork, ReplicaSpec, ReplicatedStore, Start};
+use wheelhouse_rocks::DataKey;
 use wheelhouse_rocks::{HostDisk, MemoryDisk};
 use wheelhouse_store::{CommitError, Store};
 

@@ -15,8 +15,8 @@ use k8s_openapi::kube_aggregator::pkg::apis::apiregistration::v1::APIService;
 use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
 use wheelhouse_meta::duration::GoDuration;
-use wheelhouse_meta::quantity::Quantity;
 use wheelhouse_meta::uri::escape;
+use wheelhouse_schema::quantity::Quantity;
 
 use super::replicas::{self, Sample, Tolerance};
 use super::target::{Target, resource_of};

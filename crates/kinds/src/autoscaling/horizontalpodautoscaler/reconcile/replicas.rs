@@ -10,7 +10,7 @@ use std::time::Duration;
 use k8s_openapi::api::autoscaling::v2::{HPAScalingRules, HorizontalPodAutoscalerBehavior};
 use k8s_openapi::api::core::v1::{Container, Pod, ResourceRequirements};
 use wheelhouse_base::Timestamp;
-use wheelhouse_meta::quantity::Quantity;
+use wheelhouse_schema::quantity::Quantity;
 
 use super::metrics::milli;
 use crate::core::pod::state;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use k8s_openapi::api::core::v1::{Node, Service};
 use k8s_openapi::api::discovery::v1::{Endpoint, EndpointHints, EndpointSlice, ForZone};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use wheelhouse_meta::quantity::Quantity;
+use wheelhouse_schema::quantity::Quantity;
 
 use super::backends::SERVICES;
 use super::endpoint_slice_controller::{NODES, ZONE};

@@ -25,7 +25,7 @@ use crate::fleet::schema as shapes;
 use crate::kind::Verdict;
 
 pub use report::{Finding, MAX_FINDINGS, Report, Severity};
-pub use wheelhouse_schema::Minor;
+pub(crate) use wheelhouse_schema::Minor;
 
 /// How long an upgrade can be rolled back.
 pub const ROLLBACK_WINDOW: Duration = Duration::from_secs(7 * 86_400);
