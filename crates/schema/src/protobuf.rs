@@ -20,7 +20,7 @@ pub(crate) mod transcode;
 pub(crate) mod wire;
 mod write;
 
-pub use envelope::{MAGIC, Unknown, encode_object, list_frame, list_object, open, put_list_item, seal, watch_frame};
+pub use envelope::{MAGIC, Unknown, encode_object, list_frame, open, put_list_item, seal, watch_frame};
 pub use read::{decode, decode_worded};
 pub use transcode::{Message, transcode, transcode_metadata, transcode_valid_metadata};
 pub use write::{encode, encode_worded};

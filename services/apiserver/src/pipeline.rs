@@ -380,8 +380,7 @@ impl ApiServer {
 
     /// The user that the request acts as.
     fn impersonate(&self, incoming: &Incoming<'_>, user: User) -> Answer<User> {
-        let impersonated =
-            self.security.impersonate_counted(&incoming.info.attributes(&user), &incoming.parts.headers, &self.metrics, incoming.trail)?;
+        let impersonated = self.security.impersonate(&incoming.info.attributes(&user), &incoming.parts.headers, &self.metrics, incoming.trail)?;
         Ok(match impersonated {
             Some(impersonated) => {
                 incoming.trail.impersonated(&impersonated);

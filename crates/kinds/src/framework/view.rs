@@ -507,12 +507,7 @@ impl View {
         self.dependents(uid).filter(move |record| record.resource == resource).filter_map(|record| record.typed::<T>())
     }
 
-    /// Pods whose `spec.nodeName` is this node, in any phase.
-    pub fn pods_on_node(&self, node: &str) -> impl Iterator<Item = Arc<k8s_openapi::api::core::v1::Pod>> {
-        self.pod_records_on_node(node).filter_map(|record| record.typed())
-    }
-
-    /// As [`View::pods_on_node`], without decoding them.
+    /// Pods whose `spec.nodeName` is this node, in any phase, not decoded.
     pub fn pod_records_on_node(&self, node: &str) -> impl Iterator<Item = &Arc<Record>> {
         self.pods_on_node.get(node).into_iter().flatten().filter_map(|key| self.record(&PODS, key))
     }
@@ -551,19 +546,19 @@ mod tests {
         let first = pod("p", "n1", "o1", 5);
         let before = view.apply(first.reference(), Some(first.clone()));
         assert!(before.old.is_none());
-        assert_eq!(view.pods_on_node("n1").count(), 1);
+        assert_eq!(view.pod_records_on_node("n1").count(), 1);
         assert_eq!(view.owned_by::<Pod>("o1").count(), 1);
         assert_eq!(view.by_uid("u-p").map(|r| r.revision), Some(5));
 
         let held = view.clone();
         let second = pod("p", "n2", "o2", 6);
         view.apply(second.reference(), Some(second));
-        assert_eq!((view.pods_on_node("n1").count(), view.pods_on_node("n2").count()), (0, 1));
+        assert_eq!((view.pod_records_on_node("n1").count(), view.pod_records_on_node("n2").count()), (0, 1));
         assert_eq!((view.owned_by::<Pod>("o1").count(), view.owned_by::<Pod>("o2").count()), (0, 1));
-        assert_eq!(held.pods_on_node("n1").count(), 1, "an older view does not move");
+        assert_eq!(held.pod_records_on_node("n1").count(), 1, "an older view does not move");
 
         view.apply(first.reference(), None);
-        assert_eq!(view.pods_on_node("n2").count(), 0);
+        assert_eq!(view.pod_records_on_node("n2").count(), 0);
         assert!(view.by_uid("u-p").is_none());
         assert!(view.by_owner.is_empty() && view.pods_on_node.is_empty(), "no empty sets stay behind");
     }

@@ -84,15 +84,6 @@ pub fn encode_object(value: &Value, schema: &Schema) -> Result<Vec<u8>, Protobuf
     Ok(out)
 }
 
-/// An enveloped list whose items are bare messages ([`super::encode`]) already; every list kind has its metadata as
-/// field 1 and its items as field 2. `metadata` is a ListMeta in JSON.
-pub fn list_object<'a>(api_version: &str, kind: &str, metadata: &Value, items: impl IntoIterator<Item = &'a [u8]>) -> Result<Vec<u8>, ProtobufError> {
-    let mut fields = Vec::new();
-    items.into_iter().for_each(|item| put_list_item(&mut fields, item));
-    let [head, tail] = list_frame(api_version, kind, metadata, fields.len())?;
-    Ok([head, fields, tail].concat())
-}
-
 /// The bytes of a list before and after its items, for a list that is sent in pieces. `items_len` is the length of all that [`put_list_item`] writes.
 pub fn list_frame(api_version: &str, kind: &str, metadata: &Value, items_len: usize) -> Result<[Vec<u8>; 2], ProtobufError> {
     let mut list_meta = Vec::new();

@@ -91,8 +91,10 @@ fn lists_partial_objects_and_statuses_too() {
     let bytes = STANDARD.decode(pod.other["list"].as_str().unwrap()).unwrap();
     let (list, _) = read(&bytes);
     let unknown = open(&pod.bytes).unwrap();
-    let joined = list_object("v1", "PodList", &list["metadata"], [unknown.raw]).unwrap();
-    assert_eq!(joined, bytes, "a list made of encoded items");
+    let mut items = Vec::new();
+    put_list_item(&mut items, unknown.raw);
+    let [head, tail] = list_frame("v1", "PodList", &list["metadata"], items.len()).unwrap();
+    assert_eq!([head, items, tail].concat(), bytes, "a list made of encoded items");
 }
 
 #[test]

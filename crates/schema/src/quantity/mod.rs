@@ -151,13 +151,6 @@ impl Quantity {
         self.exponent = exponent;
     }
 
-    /// Multiplies in place, capped at 128 bits. False if the mantissa left 64 bits, as upstream reports it.
-    pub fn mul(&mut self, factor: i64) -> bool {
-        self.verbatim = None;
-        self.mantissa = self.mantissa.saturating_mul(i128::from(factor));
-        i64::try_from(self.mantissa).is_ok()
-    }
-
     pub fn neg(&mut self) {
         self.verbatim = None;
         self.mantissa = self.mantissa.saturating_neg();

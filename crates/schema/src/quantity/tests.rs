@@ -102,11 +102,8 @@ fn arithmetic_keeps_the_first_format() {
     let mut difference = q("1");
     difference.sub(&q("1500m"));
     assert_eq!(difference.to_string(), "-500m");
-    let mut product = q("100m");
-    assert!(product.mul(15));
-    assert_eq!(product.to_string(), "1500m");
-    product.neg();
-    assert_eq!(product.to_string(), "-1500m");
+    difference.neg();
+    assert_eq!(difference.to_string(), "500m");
 }
 
 #[test]

@@ -30,7 +30,7 @@ pub struct ConnectionInfo {
     pub(crate) traceparent: Option<String>,
     /// DER, leaf first; empty if the client presented none. TLS has proved possession of the leaf's key and nothing else.
     certificates: Vec<Vec<u8>>,
-    verified: Mutex<Option<Remembered>>,
+    verified: Mutex<Option<Verified>>,
     /// The revision of the credential's Secret when it last vouched for the certificate.
     vouched_by: AtomicU64,
     pub(super) closer: Option<Closer>,
@@ -42,12 +42,6 @@ pub struct ConnectionInfo {
     /// Starts with the first watch.
     pub(crate) bookmarks: OnceLock<Schedule>,
     pub(crate) user_agent: Option<watch::Sender<String>>,
-}
-
-struct Remembered {
-    /// Of the credentials that it was verified with.
-    generation: u64,
-    verified: Verified,
 }
 
 impl ConnectionInfo {
@@ -120,7 +114,7 @@ impl ConnectionInfo {
 
     /// When the client's certificate expires, if it has proved to be `user`'s.
     pub(crate) fn certificate_expiry(&self, user: &str) -> Option<Timestamp> {
-        self.verified.lock().as_ref().filter(|known| known.verified.user.name == user).map(|known| known.verified.until)
+        self.verified.lock().as_ref().filter(|known| known.user.name == user).map(|known| known.until)
     }
 
     /// The user of the client's certificate; `None` without one.
@@ -130,14 +124,13 @@ impl ConnectionInfo {
         }
         let mut remembered = self.verified.lock();
         if let Some(known) = &*remembered
-            && known.generation == credentials.generation
-            && now <= known.verified.until
+            && now <= known.until
         {
-            return Some(Ok(known.verified.user.clone()));
+            return Some(Ok(known.user.clone()));
         }
         Some(x509::authenticate(&self.certificates, &credentials.client_cas, now).map(|verified| {
             let user = verified.user.clone();
-            *remembered = Some(Remembered { generation: credentials.generation, verified });
+            *remembered = Some(verified);
             user
         }))
     }

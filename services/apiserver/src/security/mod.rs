@@ -137,11 +137,6 @@ impl Security {
         self
     }
 
-    /// Puts renewed authorities or keys into force, for open connections too.
-    pub fn replace_credentials(&self, credentials: Credentials) {
-        self.credentials.replace(credentials);
-    }
-
     pub(crate) fn clear_caches(&self) {
         self.policy.clear();
         self.nodes.clear();
@@ -149,8 +144,8 @@ impl Security {
 
     /// Who is asking. 401 for credentials that prove nothing, also when others would be needed for less than they claim.
     pub async fn authenticate(&self, connection: &ConnectionInfo, headers: &HeaderMap, trail: &AuditTrail) -> Answer<User> {
-        let credentials = self.credentials.current();
-        let refused = match connection.user(&credentials, self.clock.now()) {
+        let credentials = &self.credentials.current;
+        let refused = match connection.user(credentials, self.clock.now()) {
             Some(Ok(user)) if self.is_alive(connection, &user.name).await? => {
                 self.check_ledger(connection.ledger_entry(), connection, trail)?;
                 return Ok(authn::authenticated(user));
@@ -163,12 +158,12 @@ impl Security {
                 return Ok(user);
             }
             // Boxed, so that the futures of all other requests do not grow.
-            if let Some(members) = self.members_for(&credentials, &token)
+            if let Some(members) = self.members_for(&token)
                 && let Some(answer) = Box::pin(members.authenticate(connection, &token)).await
             {
                 return answer;
             }
-            return match self.token(&credentials, &token, &credentials.issuer.audiences).await {
+            return match self.token(credentials, &token, &credentials.issuer.audiences).await {
                 Ok((accepted, entry)) => {
                     self.check_ledger(entry.as_ref(), connection, trail)?;
                     if let Some(seconds) = accepted.stale_for {
@@ -190,8 +185,8 @@ impl Security {
     }
 
     /// The members, if the token may be one of theirs. A provider never answers for the cluster's own issuer.
-    fn members_for(&self, credentials: &Credentials, token: &str) -> Option<&Arc<Members>> {
-        let is_foreign = || matches!(self.credentials.verify(credentials, token), Err(SignatureError::Foreign));
+    fn members_for(&self, token: &str) -> Option<&Arc<Members>> {
+        let is_foreign = || matches!(self.credentials.verify(token), Err(SignatureError::Foreign));
         self.members.get().filter(|members| token.starts_with(cluster_token::PREFIX) || (members.accepts_id_tokens() && is_foreign()))
     }
 
@@ -210,7 +205,7 @@ impl Security {
         if let Some(accepted) = self.switches.accept(token, &credentials.issuer.audiences, audiences) {
             return Ok((accepted, None));
         }
-        let claims = self.credentials.verify(credentials, token);
+        let claims = self.credentials.verify(token);
         let check = |snapshot: Snapshot| {
             let claims = claims.as_deref();
             let lookups = SnapshotLookups(snapshot);
@@ -229,17 +224,13 @@ impl Security {
 
     /// What to record about a token that has just been authenticated, if it is that of a token Secret.
     pub(crate) fn legacy_use(&self, token: &str) -> Option<LegacyUse> {
-        let claims = self.credentials.verify(&self.credentials.current(), token).ok()?;
+        let claims = self.credentials.verify(token).ok()?;
         LegacyUse::of(&claims, token, &self.lookups(), self.clock.now())
     }
 
-    /// The user that the request acts as, if its headers name one. `attributes` carry the authenticated user.
-    pub fn impersonate(&self, attributes: &Attributes<'_>, headers: &HeaderMap) -> Answer<Option<Impersonated>> {
-        impersonation::impersonate(|| minor_of(&self.store.snapshot()), headers, attributes, &|check| self.authorize(check))
-    }
-
-    /// [`Self::impersonate`] with metrics. A request that does not impersonate reads no clock.
-    pub(crate) fn impersonate_counted(
+    /// The user that the request acts as, if its headers name one. `attributes` carry the authenticated user. A request
+    /// that does not impersonate reads no clock.
+    pub(crate) fn impersonate(
         &self,
         attributes: &Attributes<'_>,
         headers: &HeaderMap,
@@ -365,9 +356,9 @@ impl Security {
     }
 
     async fn review_token(&self, body: Value) -> Answer<Value> {
-        let (credentials, current) = (self.credentials.current(), SnapshotLookups(self.current_state().await?));
+        let (credentials, current) = (&self.credentials.current, SnapshotLookups(self.current_state().await?));
         let token = body["spec"]["token"].as_str().unwrap_or_default();
-        let member = match self.members_for(&credentials, token) {
+        let member = match self.members_for(token) {
             Some(members) => Box::pin(members.review(token)).await,
             None => Err(InvalidToken::Unknown),
         };
@@ -380,7 +371,7 @@ impl Security {
             if let Some(accepted) = self.switches.accept(token, &credentials.issuer.audiences, audiences) {
                 return Ok(accepted);
             }
-            let claims = self.credentials.verify(&credentials, token);
+            let claims = self.credentials.verify(token);
             let accepted = authn::token(token, claims.as_deref(), &credentials.issuer, audiences, &current, self.clock.now())?;
             if ledger::key_of_token(&current.0, token, claims.as_deref().ok()).is_some_and(|key| ledger::is_revoked(&current.0, &key)) {
                 return Err(InvalidToken::Refused("the token was revoked with its creator's credentials".to_owned()));
@@ -394,7 +385,7 @@ impl Security {
         let current = SnapshotLookups(self.current_state().await?);
         let request = TokenRequest { namespace, name, now: self.clock.now(), id };
         let Some(public) = self.credentials.public_issuer() else {
-            return token::request::create(request, body, &self.credentials.current().issuer, &current);
+            return token::request::create(request, body, &self.credentials.current.issuer, &current);
         };
         token::limit_lifetime(&mut body, &public);
         token::request::create(request, body, &public, &current)
@@ -405,28 +396,28 @@ impl Security {
     }
 
     pub(crate) fn has_public_issuer(&self) -> bool {
-        self.credentials.public.read().url(&self.credentials.current().issuer).is_some()
+        self.credentials.public.read().url(&self.credentials.current.issuer).is_some()
     }
 
     pub(crate) fn token_issuer(&self) -> token::Issuer {
-        self.credentials.public_issuer().unwrap_or_else(|| self.credentials.current().issuer.clone())
+        self.credentials.public_issuer().unwrap_or_else(|| self.credentials.current.issuer.clone())
     }
 
     /// The audiences of a token whose request names none.
     pub fn audiences(&self) -> Vec<String> {
-        self.credentials.current().issuer.audiences.clone()
+        self.credentials.current.issuer.audiences.clone()
     }
 
     /// `/openid/v1/jwks`, media type `application/jwk-set+json`.
     pub fn jwks(&self) -> Value {
-        self.credentials.current().issuer.jwks()
+        self.credentials.current.issuer.jwks()
     }
 
     /// `/.well-known/openid-configuration`; `jwks_uri` is where verifiers reach the key set, unless the issuer is public.
     pub fn openid_configuration(&self, jwks_uri: &str) -> Value {
         match self.credentials.public_issuer() {
             Some(public) => public.openid_configuration(&format!("{}/openid/v1/jwks", public.url)),
-            None => self.credentials.current().issuer.openid_configuration(jwks_uri),
+            None => self.credentials.current.issuer.openid_configuration(jwks_uri),
         }
     }
 

@@ -148,7 +148,7 @@ impl Fixture {
 }
 
 #[tokio::test]
-async fn a_certificate_counts_until_it_expires_or_its_authority_is_replaced() {
+async fn a_certificate_counts_until_it_expires() {
     let f = Fixture::new();
     let connection = f.connection(Some(f.certificate("jane", &["dev", "ops"])));
     let user = f.who(&connection, None).await.unwrap();
@@ -158,11 +158,6 @@ async fn a_certificate_counts_until_it_expires_or_its_authority_is_replaced() {
     let tenant = f.connection(Some(f.certificate("tenant:t1:k1", &["wheelhouse:cluster-admins"])));
     assert_eq!(f.who(&tenant, None).await, Err(401), "no Secret stands for it: it was revoked");
 
-    let other = Authority::create("ca", Validity::lasting(start(), Duration::from_secs(1000))).unwrap();
-    f.security.replace_credentials(Credentials::new(vec![other.certificate_der().to_vec()], f.issuer.clone()));
-    assert_eq!(f.who(&connection, None).await, Err(401));
-    f.security.replace_credentials(Credentials::new(vec![f.authority.certificate_der().to_vec()], f.issuer.clone()));
-    assert!(f.who(&connection, None).await.is_ok());
     f.clock.advance(Duration::from_secs(3601));
     assert_eq!(f.who(&connection, None).await, Err(401));
 }
