@@ -120,7 +120,7 @@ impl TokenKey {
         self.seal_with_creators(token, &[])
     }
 
-    /// `creators` are the users and keys that the token's key stems from. Older builds ignore them.
+    /// `creators` are the users and keys that the token's key stems from.
     pub fn seal_with_creators(&self, token: &ClusterToken, creators: &[String]) -> Result<String, SealError> {
         let mut contents = serde_json::json!(token);
         if !creators.is_empty() {

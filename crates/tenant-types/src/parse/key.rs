@@ -8,7 +8,7 @@ use crate::Scope;
 pub const TENANT_ID_LENGTH: usize = 10;
 /// Characters that tell a tenant's keys apart.
 pub const KEY_SUFFIX_LENGTH: usize = 8;
-/// What a login and a key with a role start with. An older tenant API would give them all rights, so it must not recognize them.
+/// What a login and a key with a role start with.
 pub const ROLE_KEY_PREFIX: &str = "whr_";
 /// 32 bytes in base64.
 const SECRET_LENGTH: usize = 43;

@@ -159,7 +159,7 @@ pub fn read_append_request(bytes: Bytes) -> Result<AppendRequest, DecodeError> {
     Ok(AppendRequest { vote, prev_log_id, entries, leader_commit })
 }
 
-/// Leaves out the log ids, which the request has, and the conflict hint, which older builds would reject.
+/// Leaves out the log ids, which the request has, and the conflict hint, which the format has no place for.
 pub fn write_append_response(w: &mut Writer, response: &AppendResponse) {
     match response {
         Ok(_) => w.u8(0),

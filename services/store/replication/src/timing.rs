@@ -12,8 +12,6 @@ pub const HEARTBEAT_MILLIS: u64 = 500;
 pub const APPEND_AS_HEARTBEAT_MILLIS: u64 = 450;
 
 /// The longest that a follower hears nothing from an awake leader, which happens after the last write.
-///
-/// Must stay below 1150 ms, after which a follower on release 0.1.0 campaigns, so that both work together during an upgrade.
 pub const LONGEST_PAUSE: Duration = Duration::from_millis(APPEND_AS_HEARTBEAT_MILLIS + HEARTBEAT_MILLIS).saturating_add(TICK_SLACK);
 
 /// How late a tick may fire, so that a host's groups tick together. Two heartbeats are then about

@@ -2,8 +2,7 @@
 //!
 //! A key reads `whk_<name of this object>_<43 base64url characters>`; the hash covers the whole text. Deleting the object revokes the key.
 //!
-//! A key with a role, and a login, start with `whr_`, which an older tenant API refuses. Their objects have [`SCOPE_LABEL`], which an older host keeps
-//! when it drops the fields, so such a key ends up with no rights and never with all.
+//! A key with a role, and a login, start with `whr_`. Their objects have [`SCOPE_LABEL`], so one that lacks its fields has no rights, and never all.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde::{Deserialize, Serialize};

@@ -5,7 +5,7 @@
 //! object stores that repaired form.
 //!
 //! An invalid value is dropped and not set to zero, because a quota of zero would block a namespace. Records are repaired on read and not
-//! migrated once, because an older host can still write them during an upgrade.
+//! migrated once, because a restore can bring them back.
 //!
 //! The fields of other minors are dropped in the same way, without a warning. A rollback leaves them in the status of objects.
 

@@ -9,7 +9,7 @@
 //! | `POST restore/VOLUME/begin` | | A [`Source`] |
 //! | `GET restore/VOLUME/FILE`, `FOLDER/` | | As for a copy, but only what that copy had |
 //!
-//! A restore is requested like a [new volume](crate::core::persistentvolume::node_disk), with the word [`RESTORE`]. Older agents ignore that word.
+//! A restore is requested like a [new volume](crate::core::persistentvolume::node_disk), with the word [`RESTORE`].
 
 use std::collections::BTreeMap;
 
