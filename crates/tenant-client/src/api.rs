@@ -8,7 +8,9 @@ use http::header::{HeaderName, HeaderValue, RETRY_AFTER};
 use http::{Method, Response};
 use http_body_util::BodyExt;
 use rustls::pki_types::CertificateDer;
-use serde_json::Value;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
 use wheelhouse_base::release::Release;
 use wheelhouse_base::text::trim;
 use wheelhouse_client::{Client, ClientError, HttpsTransport, ResponseBody, Target, TlsOptions, TransportError};
@@ -19,6 +21,8 @@ use wheelhouse_tenant_types::{PageQuery, Problem, WaitQuery, consent, oauth};
 use crate::download::{Download, IDLE_TIMEOUT, idle};
 use crate::error::ApiError;
 use crate::profile::Profile;
+use crate::reply::Reply;
+use crate::routes::{All, One};
 
 /// A single wait on the server's side, below its own limit.
 const WAIT_SLICE: Duration = Duration::from_secs(30);
@@ -71,14 +75,6 @@ impl Api {
         &self.address
     }
 
-    pub async fn get(&self, path: &str) -> Result<Value, ApiError> {
-        self.call(Method::GET, path, None).await
-    }
-
-    pub async fn post(&self, path: &str, body: &Value) -> Result<Value, ApiError> {
-        self.call(Method::POST, path, Some(body)).await
-    }
-
     /// A client that sends `key` as the idempotency key, for one POST and its retries.
     pub fn once(&self, key: &str) -> Result<Self, ApiError> {
         let value = HeaderValue::from_str(key).map_err(|_| ApiError::Settings("the idempotency key fits no header".into()))?;
@@ -91,16 +87,20 @@ impl Api {
         Ok(Self { client: self.client.clone().header(HeaderName::from_static(consent::SHOWN_HEADER), value), address: self.address.clone() })
     }
 
-    pub async fn patch(&self, path: &str, body: &Value) -> Result<Value, ApiError> {
-        self.call(Method::PATCH, path, Some(body)).await
+    pub async fn read<T: DeserializeOwned>(&self, path: &str) -> One<T> {
+        Reply::decode(self.call(Method::GET, path, None).await?)
     }
 
-    pub async fn put(&self, path: &str, body: &Value) -> Result<Value, ApiError> {
-        self.call(Method::PUT, path, Some(body)).await
+    pub async fn write<T: DeserializeOwned>(&self, method: Method, path: &str, request: &impl Serialize) -> One<T> {
+        Reply::decode(self.call(method, path, Some(&json!(request))).await?)
     }
 
-    pub(crate) async fn post_form(&self, path: &str, form: String) -> Result<Value, ApiError> {
-        json(&self.bytes(Method::POST, path, Some(("application/x-www-form-urlencoded", form))).await?)
+    pub async fn create<T: DeserializeOwned>(&self, path: &str, request: &impl Serialize) -> One<T> {
+        self.write(Method::POST, path, request).await
+    }
+
+    pub(crate) async fn post_form<T: DeserializeOwned>(&self, path: &str, form: String) -> One<T> {
+        Reply::decode(json(&self.bytes(Method::POST, path, Some(("application/x-www-form-urlencoded", form))).await?)?)
     }
 
     pub async fn delete(&self, path: &str) -> Result<(), ApiError> {
@@ -108,15 +108,15 @@ impl Api {
     }
 
     /// Every item of a paged list.
-    pub async fn list(&self, path: &str) -> Result<Vec<Value>, ApiError> {
+    pub(crate) async fn read_all<T: DeserializeOwned>(&self, path: &str) -> All<T> {
         let mut items = Vec::new();
         let mut query = PageQuery { limit: Some(500), ..PageQuery::default() };
         loop {
-            let page = self.get(&with_query(path, &query.pairs())).await?;
+            let page = self.call(Method::GET, &with_query(path, &query.pairs()), None).await?;
             items.extend(page["items"].as_array().into_iter().flatten().cloned());
             match page["continue"].as_str() {
                 Some(next) if !next.is_empty() => query.continue_token = next.to_owned(),
-                _ => return Ok(items),
+                _ => return items.into_iter().map(Reply::decode).collect(),
             }
         }
     }
@@ -197,14 +197,14 @@ impl Api {
     }
 
     /// Follows what lies at `path` until `done`; `None` stands for a thing that is gone. `progress` is told of every state on the way.
-    pub async fn follow(
+    pub(crate) async fn follow<T: DeserializeOwned>(
         &self,
         path: &str,
         limit: Duration,
         what: &str,
-        mut progress: impl FnMut(&Value),
-        done: impl Fn(Option<&Value>) -> bool,
-    ) -> Result<Option<Value>, ApiError> {
+        mut progress: impl FnMut(&Reply<T>),
+        done: impl Fn(Option<&Reply<T>>) -> bool,
+    ) -> Result<Option<Reply<T>>, ApiError> {
         let started = Instant::now();
         let mut after = String::new();
         loop {
@@ -214,7 +214,7 @@ impl Api {
             }
             let slice = left.min(WAIT_SLICE).as_secs().max(1);
             let query = WaitQuery { after: Some(after.clone()), timeout_seconds: Some(slice) };
-            let thing = match self.get(&with_query(path, &query.pairs())).await {
+            let thing = match self.read(&with_query(path, &query.pairs())).await {
                 Ok(thing) => Some(thing),
                 Err(error) if error.code() == 404 => None,
                 // A host that dies under the tenant API is no reason to stop waiting; an API that never answered is.
@@ -232,7 +232,7 @@ impl Api {
                 return Err(ApiError::Refused { code: 404, problem, retry_after: None });
             };
             progress(&thing);
-            after = thing["resourceVersion"].as_str().unwrap_or_default().to_owned();
+            after = thing.json["resourceVersion"].as_str().unwrap_or_default().to_owned();
         }
     }
 }
@@ -338,7 +338,7 @@ mod tests {
     #[tokio::test]
     async fn connection_that_breaks_in_the_body_can_be_retried() {
         let api = Api { client: Client::new(Arc::new(CutInBody)), address: "api:443".into() };
-        let error = api.get("/v1/clusters").await.unwrap_err();
+        let error = api.read::<Value>("/v1/clusters").await.unwrap_err();
         assert!(matches!(error, ApiError::Unreachable { sent: true, .. }) && error.may_pass(), "{error:?}");
     }
 }

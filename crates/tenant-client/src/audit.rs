@@ -1,11 +1,11 @@
 //! The typed calls for audit logs and a cluster's audit policy.
 
-use serde_json::json;
+use http::Method;
 use wheelhouse_tenant_types::url::with_query;
 use wheelhouse_tenant_types::{AuditPage, AuditPolicy, AuditPolicyRequest, AuditQuery};
 
 use crate::routes::{One, of_cluster};
-use crate::{Api, ApiError, Reply};
+use crate::{Api, ApiError};
 
 const POLICY: &str = "/audit-policy";
 
@@ -22,7 +22,7 @@ impl Api {
     }
 
     pub async fn set_audit_policy(&self, cluster: &str, request: &AuditPolicyRequest) -> One<AuditPolicy> {
-        Reply::decode(self.put(&of_cluster(cluster, POLICY)?, &json!(request)).await?)
+        self.write(Method::PUT, &of_cluster(cluster, POLICY)?, request).await
     }
 
     /// Returns the cluster to the default policy, and turns `strict` off.

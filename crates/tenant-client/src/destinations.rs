@@ -1,11 +1,12 @@
 //! The typed calls about destinations of audit events and notifications.
 
+use http::Method;
 use serde_json::json;
 use wheelhouse_tenant_types::{Destination, DestinationRequest, DestinationTest};
 
 use crate::routes::{All, One};
 use crate::url::item;
-use crate::{Api, ApiError, Reply};
+use crate::{Api, ApiError};
 
 const DESTINATIONS: &str = "/v1/destinations";
 
@@ -28,7 +29,7 @@ impl Api {
 
     /// Replaces all settings and secrets of the destination that `request` names. It keeps its backlog.
     pub async fn replace_destination(&self, request: &DestinationRequest) -> One<Destination> {
-        Reply::decode(self.put(&of_destination(&request.name)?, &json!(request)).await?)
+        self.write(Method::PUT, &of_destination(&request.name)?, request).await
     }
 
     pub async fn delete_destination(&self, name: &str) -> Result<(), ApiError> {

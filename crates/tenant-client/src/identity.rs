@@ -1,5 +1,6 @@
 //! The typed calls about who may do what: logins, providers, members, keys with a role, cluster tokens and the public issuer.
 
+use http::Method;
 use serde_json::json;
 use wheelhouse_tenant_types::url::{form, with_query};
 use wheelhouse_tenant_types::{
@@ -9,7 +10,7 @@ use wheelhouse_tenant_types::{
 
 use crate::routes::{API_KEYS, All, One, of_cluster};
 use crate::url::item;
-use crate::{Api, ApiError, Reply};
+use crate::{Api, ApiError};
 
 const WHOAMI: &str = "/v1/whoami";
 const SETTINGS: &str = "/v1/settings";
@@ -32,7 +33,7 @@ impl Api {
         let fields = json!(request);
         let set = fields.as_object().into_iter().flatten().filter_map(|(name, value)| Some((name.as_str(), value.as_str()?.to_owned())));
         let pairs: Vec<_> = set.filter(|(_, value)| !value.is_empty()).collect();
-        Reply::decode(self.post_form(oauth::TOKEN_PATH, form(&pairs)).await?)
+        self.post_form(oauth::TOKEN_PATH, form(&pairs)).await
     }
 
     pub async fn whoami(&self) -> One<Identity> {
@@ -68,7 +69,7 @@ impl Api {
     }
 
     pub async fn patch_settings(&self, patch: &SettingsPatch) -> One<Settings> {
-        Reply::decode(self.patch(SETTINGS, &json!(patch)).await?)
+        self.write(Method::PATCH, SETTINGS, patch).await
     }
 
     pub async fn add_member(&self, request: &MemberRequest) -> One<Member> {
@@ -97,7 +98,7 @@ impl Api {
 
     /// Replaces the provider that `request` names. Its logins and members stay.
     pub async fn replace_identity_provider(&self, request: &IdentityProviderRequest) -> One<IdentityProvider> {
-        Reply::decode(self.put(&of_provider(&request.name)?, &json!(request)).await?)
+        self.write(Method::PUT, &of_provider(&request.name)?, request).await
     }
 
     pub async fn delete_identity_provider(&self, name: &str) -> Result<(), ApiError> {

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use serde::Serialize;
-use serde::de::DeserializeOwned;
+use http::Method;
 use serde_json::{Value, json};
 use wheelhouse_tenant_types::offer::Offers;
 use wheelhouse_tenant_types::url::with_query;
@@ -104,7 +103,7 @@ impl Api {
     }
 
     pub async fn patch_cluster(&self, name: &str, patch: &ClusterPatch) -> One<Cluster> {
-        Reply::decode(self.patch(&of_cluster(name, "")?, &json!(patch)).await?)
+        self.write(Method::PATCH, &of_cluster(name, "")?, patch).await
     }
 
     pub async fn cluster_settings(&self, name: &str) -> One<SettingValues> {
@@ -113,7 +112,7 @@ impl Api {
 
     /// Returns all settings.
     pub async fn patch_cluster_settings(&self, name: &str, changes: &SettingValues) -> One<SettingValues> {
-        Reply::decode(self.patch(&of_cluster(name, "/settings")?, &json!(changes)).await?)
+        self.write(Method::PATCH, &of_cluster(name, "/settings")?, changes).await
     }
 
     /// Gives a cluster a new time to live.
@@ -145,7 +144,7 @@ impl Api {
         progress: impl FnMut(&Reply<Cluster>),
         done: impl Fn(Option<&Reply<Cluster>>) -> bool,
     ) -> Result<Option<Reply<Cluster>>, ApiError> {
-        self.read_until(&of_cluster(name, "")?, limit, what, progress, done).await
+        self.follow(&of_cluster(name, "")?, limit, what, progress, done).await
     }
 
     /// Checks and orders an upgrade. [`Api::follow_upgrade`] waits for it.
@@ -198,12 +197,12 @@ impl Api {
     }
 
     pub async fn patch_node_group(&self, cluster: &str, name: &str, patch: &NodeGroupPatch) -> One<NodeGroup> {
-        Reply::decode(self.patch(&of_group(cluster, name)?, &json!(patch)).await?)
+        self.write(Method::PATCH, &of_group(cluster, name)?, patch).await
     }
 
     /// Replaces the machines that the group has now.
     pub async fn roll_node_group(&self, cluster: &str, name: &str) -> One<NodeGroup> {
-        Reply::decode(self.post(&format!("{}/roll", of_group(cluster, name)?), &json!({})).await?)
+        self.create(&format!("{}/roll", of_group(cluster, name)?), &json!({})).await
     }
 
     /// Keeps the machines that a roll has not replaced yet.
@@ -225,7 +224,7 @@ impl Api {
         progress: impl FnMut(&Reply<NodeGroup>),
         done: impl Fn(Option<&Reply<NodeGroup>>) -> bool,
     ) -> Result<Option<Reply<NodeGroup>>, ApiError> {
-        self.read_until(&of_group(cluster, name)?, limit, what, progress, done).await
+        self.follow(&of_group(cluster, name)?, limit, what, progress, done).await
     }
 }
 
@@ -303,35 +302,6 @@ impl Api {
     }
 
     pub async fn finish_import(&self, cluster: &str, attempt: &ImportAttempt) -> Result<(), ApiError> {
-        self.post(&of_cluster(cluster, "/import/finish")?, &json!(attempt)).await.map(drop)
-    }
-}
-
-impl Api {
-    pub(crate) async fn read<T: DeserializeOwned>(&self, path: &str) -> One<T> {
-        Reply::decode(self.get(path).await?)
-    }
-
-    pub(crate) async fn read_all<T: DeserializeOwned>(&self, path: &str) -> All<T> {
-        self.list(path).await?.into_iter().map(Reply::decode).collect()
-    }
-
-    pub(crate) async fn create<T: DeserializeOwned>(&self, path: &str, request: &impl Serialize) -> One<T> {
-        Reply::decode(self.post(path, &json!(request)).await?)
-    }
-
-    async fn read_until<T: DeserializeOwned>(
-        &self,
-        path: &str,
-        limit: Duration,
-        what: &str,
-        mut progress: impl FnMut(&Reply<T>),
-        done: impl Fn(Option<&Reply<T>>) -> bool,
-    ) -> Result<Option<Reply<T>>, ApiError> {
-        let decode = |json: Option<&Value>| json.cloned().map(Reply::<T>::decode).transpose();
-        let progress = |json: &Value| decode(Some(json)).iter().flatten().for_each(&mut progress);
-        // A malformed response ends the wait, and is reported below.
-        let done = |json: Option<&Value>| decode(json).map_or(true, |reply| done(reply.as_ref()));
-        decode(self.follow(path, limit, what, progress, done).await?.as_ref())
+        self.create::<Value>(&of_cluster(cluster, "/import/finish")?, attempt).await.map(drop)
     }
 }

@@ -26,12 +26,12 @@ fn pages() -> Vec<(PathBuf, String)> {
         pages.push((format!("docs/{folder}/{}.md", name.trim_start_matches("wheelhouse_")).into(), text));
     };
     let registry = registry();
-    for (name, entry) in registry.resources() {
+    for (name, entry) in &registry.resources {
         add(RESOURCE, name, &entry.schema, Some(entry.steps.identity()).filter(|identity| !identity.is_empty()));
     }
     registry.identities().for_each(|(name, identity)| add(LIST, name, &identity.list_schema(), None));
-    registry.data_sources().iter().for_each(|(name, entry)| add(DATA, name, &entry.schema, None));
-    registry.ephemerals().iter().for_each(|(name, entry)| add(EPHEMERAL, name, &entry.schema, None));
+    registry.data_sources.iter().for_each(|(name, entry)| add(DATA, name, &entry.schema, None));
+    registry.ephemerals.iter().for_each(|(name, entry)| add(EPHEMERAL, name, &entry.schema, None));
     pages
 }
 

@@ -7,7 +7,6 @@ use wheelhouse_base::text::trim;
 use wheelhouse_tenant_client::{Api, Overrides, Profile, resolve};
 use wheelhouse_tenant_types::parse;
 
-use crate::framework::check::Rule;
 use crate::framework::{Attribute, Check, Diagnostic, Path, Schema, Value};
 
 const ENDPOINT: &str = "endpoint";
@@ -20,10 +19,8 @@ pub fn schema() -> Schema {
         "Manages hosted Kubernetes control planes. Unset arguments fall back to environment variables, then to the CLI's saved profile.",
         vec![
             Attribute::text(ENDPOINT, "URL of the tenant API, such as `https://api.example.org:7443`. Environment: `WHEELHOUSE_ENDPOINT`.")
-                .check(Check::Rule(Rule { name: "https URL", problem: url_problem })),
-            Attribute::text(API_KEY, "API key, `whk_…` or `whr_…`. Environment: `WHEELHOUSE_API_KEY`.")
-                .sensitive()
-                .check(Check::Rule(Rule { name: "API key", problem: key_problem })),
+                .check(Check::Rule(url_problem)),
+            Attribute::text(API_KEY, "API key, `whk_…` or `whr_…`. Environment: `WHEELHOUSE_API_KEY`.").sensitive().check(Check::Rule(key_problem)),
             Attribute::text(CA, "CA certificate of the tenant API: PEM or a file path. Environment: `WHEELHOUSE_CA`, a file path."),
             Attribute::text(PROFILE, "CLI profile to use. Defaults to the current profile. Environment: `WHEELHOUSE_PROFILE`."),
         ],

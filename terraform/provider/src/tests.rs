@@ -10,9 +10,9 @@ const SECRET: [&str; 7] = ["client_secret", "token", "key", "join_command", "kub
 
 fn every_schema() -> Vec<(String, Schema)> {
     let registry = registry();
-    let resources = registry.resources().iter().map(|(name, entry)| (format!("resource {name}"), entry.schema.clone()));
-    let data_sources = registry.data_sources().iter().map(|(name, entry)| (format!("data source {name}"), entry.schema.clone()));
-    let ephemerals = registry.ephemerals().iter().map(|(name, entry)| (format!("ephemeral {name}"), entry.schema.clone()));
+    let resources = registry.resources.iter().map(|(name, entry)| (format!("resource {name}"), entry.schema.clone()));
+    let data_sources = registry.data_sources.iter().map(|(name, entry)| (format!("data source {name}"), entry.schema.clone()));
+    let ephemerals = registry.ephemerals.iter().map(|(name, entry)| (format!("ephemeral {name}"), entry.schema.clone()));
     resources.chain(data_sources).chain(ephemerals).chain([("provider".to_owned(), settings::schema())]).collect()
 }
 
@@ -79,7 +79,7 @@ fn object(attributes: &[Attribute]) -> Value {
 
 #[test]
 fn a_second_plan_of_the_same_changes_nothing() {
-    for (name, entry) in registry().resources() {
+    for (name, entry) in &registry().resources {
         let existing = object(&entry.schema.attributes);
         let silent = Value::Map(
             entry
@@ -112,7 +112,7 @@ fn the_provider_block_accepts_null_and_unknown_and_checks_other_values() {
 
 #[test]
 fn everything_may_be_unknown_in_a_plan() {
-    for (name, entry) in registry().resources() {
+    for (name, entry) in &registry().resources {
         let unknown = Value::Map(
             entry
                 .schema

@@ -8,7 +8,7 @@ use super::Value;
 use super::value::whole;
 
 /// One demand, with the words that say it.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug)]
 pub enum Check {
     /// One of these numbers.
     Numbers(&'static [i64]),
@@ -22,26 +22,8 @@ pub enum Check {
     Length(usize, usize),
     /// A duration as `90s`, `5m`, `8h` or `30d`, within these bounds.
     Duration(Duration, Duration),
-    /// A rule that is somebody else's, under the name that people know it by. It answers what is wrong.
-    Rule(Rule),
-}
-
-#[derive(Clone, Copy)]
-pub struct Rule {
-    pub name: &'static str,
-    pub problem: fn(&str) -> Option<String>,
-}
-
-impl PartialEq for Rule {
-    fn eq(&self, other: &Self) -> bool {
-        self.name == other.name
-    }
-}
-
-impl std::fmt::Debug for Rule {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(self.name)
-    }
+    /// A rule that is somebody else's. It answers what is wrong.
+    Rule(fn(&str) -> Option<String>),
 }
 
 impl Check {
@@ -78,7 +60,7 @@ impl Check {
             },
             (Check::NotZero, Value::Number(0.0)) => Some("must not be 0; omit it or set it to null for the default".to_owned()),
             (Check::NotZero, Value::Text(text)) if text.is_empty() => Some("must not be empty; omit it or set it to null for the default".to_owned()),
-            (Check::Rule(rule), Value::Text(text)) => (rule.problem)(text),
+            (Check::Rule(rule), Value::Text(text)) => rule(text),
             _ => None,
         }
     }

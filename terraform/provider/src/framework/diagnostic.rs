@@ -30,8 +30,4 @@ impl Diagnostic {
     pub fn at(self, path: Path) -> Self {
         Self { path, ..self }
     }
-
-    pub fn is_error(&self) -> bool {
-        self.severity == Severity::Error
-    }
 }

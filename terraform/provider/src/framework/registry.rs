@@ -16,9 +16,9 @@ pub const PROVIDER: &str = "wheelhouse";
 /// A list that is built once and read from then on.
 #[derive(Default)]
 pub struct Registry {
-    resources: BTreeMap<String, Entry<dyn AnyResource>>,
-    data_sources: BTreeMap<String, Entry<dyn AnyDataSource>>,
-    ephemerals: BTreeMap<String, Entry<dyn AnyEphemeral>>,
+    pub resources: BTreeMap<String, Entry<dyn AnyResource>>,
+    pub data_sources: BTreeMap<String, Entry<dyn AnyDataSource>>,
+    pub ephemerals: BTreeMap<String, Entry<dyn AnyEphemeral>>,
 }
 
 pub struct Entry<T: ?Sized> {
@@ -45,21 +45,9 @@ impl Registry {
         self
     }
 
-    pub fn resources(&self) -> &BTreeMap<String, Entry<dyn AnyResource>> {
-        &self.resources
-    }
-
     /// The resources that can be imported and listed.
     pub fn identities(&self) -> impl Iterator<Item = (&String, Identity)> {
         self.resources.iter().map(|(name, entry)| (name, entry.steps.identity())).filter(|(_, identity)| !identity.is_empty())
-    }
-
-    pub fn data_sources(&self) -> &BTreeMap<String, Entry<dyn AnyDataSource>> {
-        &self.data_sources
-    }
-
-    pub fn ephemerals(&self) -> &BTreeMap<String, Entry<dyn AnyEphemeral>> {
-        &self.ephemerals
     }
 }
 

@@ -3,7 +3,7 @@
 use super::{Check, Value};
 
 /// The shape of a provider's configuration, a resource, a data source or an ephemeral resource.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default)]
 pub struct Schema {
     /// Of the state file's format: a resource that raises it reads older states in `upgrade`.
     pub version: i64,
@@ -12,7 +12,7 @@ pub struct Schema {
     pub attributes: Vec<Attribute>,
 }
 
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug)]
 pub struct Attribute {
     pub name: &'static str,
     pub kind: Kind,
@@ -30,7 +30,7 @@ pub struct Attribute {
     pub checks: Vec<Check>,
 }
 
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug)]
 pub enum Kind {
     Text,
     Number,

@@ -4,8 +4,6 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use super::{Path, Step};
-
 /// Sets are lists here, and objects are maps: a schema says which is meant.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub enum Value {
@@ -59,14 +57,6 @@ impl Value {
             Value::Map(map) => map.get(name).unwrap_or(&NULL),
             _ => &NULL,
         }
-    }
-
-    pub fn at(&self, path: &Path) -> &Value {
-        path.0.iter().fold(self, |value, step| match (value, step) {
-            (_, Step::Attribute(name) | Step::Key(name)) => value.get(name),
-            (Value::List(list), Step::Index(index)) => list.get(*index).unwrap_or(&NULL),
-            _ => &NULL,
-        })
     }
 
     /// Puts an entry into a map; nothing happens to anything else.
@@ -140,12 +130,5 @@ mod tests {
     #[test]
     fn numbers_are_whole_or_not() {
         assert_eq!([3.0, -1.0, 3.5, f64::NAN, 1e300].map(whole), [Some(3), Some(-1), None, None, None]);
-    }
-
-    #[test]
-    fn a_path_leads_into_a_value() {
-        let value = Value::from_json(&json!({"taints": [{"key": "a"}]}));
-        assert_eq!(value.at(&Path::of_field("taints[0].key")), &Value::from("a"));
-        assert_eq!(value.at(&Path::of_field("taints[1].key")), &Value::Null);
     }
 }

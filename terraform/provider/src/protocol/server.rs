@@ -55,15 +55,15 @@ impl Server {
     }
 
     fn resource(&self, name: &str) -> Result<&Entry<dyn AnyResource>, Diagnostic> {
-        self.registry.resources().get(name).ok_or_else(|| unheard_of("resource", name))
+        self.registry.resources.get(name).ok_or_else(|| unheard_of("resource", name))
     }
 
     fn data_source(&self, name: &str) -> Result<&Entry<dyn AnyDataSource>, Diagnostic> {
-        self.registry.data_sources().get(name).ok_or_else(|| unheard_of("data source", name))
+        self.registry.data_sources.get(name).ok_or_else(|| unheard_of("data source", name))
     }
 
     fn ephemeral(&self, name: &str) -> Result<&Entry<dyn AnyEphemeral>, Diagnostic> {
-        self.registry.ephemerals().get(name).ok_or_else(|| unheard_of("ephemeral resource", name))
+        self.registry.ephemerals.get(name).ok_or_else(|| unheard_of("ephemeral resource", name))
     }
 
     fn context(&self, creation: &[u8]) -> Result<Context, Diagnostic> {
@@ -225,9 +225,9 @@ fn capabilities() -> Option<pb::ServerCapabilities> {
 impl Provider for Server {
     async fn get_metadata(&self, _: Request<pb::get_metadata::Request>) -> Answer<pb::get_metadata::Response> {
         use pb::get_metadata::{DataSourceMetadata, EphemeralMetadata, ListResourceMetadata, ResourceMetadata};
-        let resources = self.registry.resources().keys().map(|name| ResourceMetadata { type_name: name.clone() });
-        let data_sources = self.registry.data_sources().keys().map(|name| DataSourceMetadata { type_name: name.clone() });
-        let ephemerals = self.registry.ephemerals().keys().map(|name| EphemeralMetadata { type_name: name.clone() });
+        let resources = self.registry.resources.keys().map(|name| ResourceMetadata { type_name: name.clone() });
+        let data_sources = self.registry.data_sources.keys().map(|name| DataSourceMetadata { type_name: name.clone() });
+        let ephemerals = self.registry.ephemerals.keys().map(|name| EphemeralMetadata { type_name: name.clone() });
         Ok(Response::new(pb::get_metadata::Response {
             server_capabilities: capabilities(),
             data_sources: data_sources.collect(),
@@ -243,9 +243,9 @@ impl Provider for Server {
         Ok(Response::new(pb::get_provider_schema::Response {
             list_resource_schemas: lists.collect(),
             provider: Some(message(&self.settings)),
-            resource_schemas: self.registry.resources().iter().map(|(name, entry)| (name.clone(), message(&entry.schema))).collect(),
-            data_source_schemas: self.registry.data_sources().iter().map(|(name, entry)| (name.clone(), message(&entry.schema))).collect(),
-            ephemeral_resource_schemas: self.registry.ephemerals().iter().map(|(name, entry)| (name.clone(), message(&entry.schema))).collect(),
+            resource_schemas: self.registry.resources.iter().map(|(name, entry)| (name.clone(), message(&entry.schema))).collect(),
+            data_source_schemas: self.registry.data_sources.iter().map(|(name, entry)| (name.clone(), message(&entry.schema))).collect(),
+            ephemeral_resource_schemas: self.registry.ephemerals.iter().map(|(name, entry)| (name.clone(), message(&entry.schema))).collect(),
             server_capabilities: capabilities(),
             ..Default::default()
         }))

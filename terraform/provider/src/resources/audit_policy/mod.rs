@@ -7,7 +7,6 @@ use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use wheelhouse_tenant_types::{self as types, AuditPolicyRequest, parse};
 
-use crate::framework::check::Rule;
 use crate::framework::validate::invalid;
 use crate::framework::{Attribute, Check, Context, Diagnostic, Failure, Kind, Path, Resource, Schema, Value};
 use crate::resources::cluster::CLUSTER_NAME;
@@ -52,7 +51,7 @@ impl Resource for AuditPolicyResource {
     type State = AuditPolicy;
 
     fn schema() -> Schema {
-        let policy = Check::Rule(Rule { name: "audit policy", problem: |text| parse::audit_policy(text).err() });
+        let policy = Check::Rule(|text| parse::audit_policy(text).err());
         Schema::new(
             "Decides what a cluster's audit log records. Destroying it returns to the default policy.",
             vec![

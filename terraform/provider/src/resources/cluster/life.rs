@@ -119,10 +119,7 @@ fn exists(name: &str) -> Failure<Cluster> {
 
 pub async fn read(cx: &Context, state: Cluster) -> Result<Option<Cluster>, Failure<Cluster>> {
     let summary = format!("Failed to read cluster {}", state.name);
-    let answer = match patiently(cx, SHORT, || cx.api.cluster(&state.name)).await {
-        Err(error) if error.code() == 404 => return Ok(None),
-        answer => answer.map_err(|error| explain(cx, &summary, error))?,
-    };
+    let Some(answer) = find(cx, &state.name).await.map_err(|error| explain(cx, &summary, error))? else { return Ok(None) };
     // One that is being deleted cannot be held.
     if answer.state == ClusterState::Deleting {
         return Ok(None);

@@ -10,7 +10,6 @@ use wheelhouse_kinds::fleet::{self, Cluster};
 use wheelhouse_kinds::kind::{RequestContext, TypedKind};
 use wheelhouse_tenant_types::parse;
 
-use crate::framework::check::Rule;
 use crate::framework::validate::invalid;
 use crate::framework::{Attribute, Check, Diagnostic, Kind, Path, Schema, Value};
 use crate::resources::cluster_restore::MOMENT;
@@ -24,7 +23,7 @@ pub const CREDENTIAL: [&str; 6] =
 const CREDENTIAL_LIFE: (Duration, Duration) = (Duration::from_secs(60), Duration::from_secs(365 * 24 * 3600));
 
 /// For every attribute that names a cluster: the name becomes part of request paths.
-pub const CLUSTER_NAME: Check = Check::Rule(Rule { name: "name", problem: name_problem });
+pub const CLUSTER_NAME: Check = Check::Rule(name_problem);
 
 const VERSION: &str = "Kubernetes version, such as `v1.36` or `1.36`; see the `wheelhouse_versions` data source. The next version upgrades the cluster \
     in place, and the previous one rolls it back within 7 days. If omitted, the current version stays.";
@@ -55,7 +54,7 @@ pub fn schema() -> Schema {
         vec![
             Attribute::text("name", "Name of the cluster, unique within the account.").required().replaces().check(CLUSTER_NAME),
             Attribute::number("replicas", "Number of control plane replicas: 3 or 5.").default(DEFAULT_REPLICAS).check(Check::Numbers(&[3, 5])),
-            Attribute::text("version", VERSION).optional_computed().check(Check::Rule(Rule { name: "version", problem: version_problem })),
+            Attribute::text("version", VERSION).optional_computed().check(Check::Rule(version_problem)),
             Attribute::new("network", Kind::Object(network()), "Pod and Service networks.").optional_computed().replaces(),
             Attribute::new("additional_pod_cidrs", Kind::Texts, ADDITIONAL_POD_CIDRS).optional_computed(),
             Attribute::text("kubeconfig_ttl", "Lifetime of the kubeconfig, from `1m` to `365d`. A refresh renews it when a third is left.")
@@ -80,9 +79,9 @@ pub fn schema() -> Schema {
             Attribute::new("public_issuer", Kind::Bool, PUBLIC_ISSUER).optional_computed(),
             Attribute::new("allowed_addresses", Kind::Texts, ALLOWED_ADDRESSES)
                 .optional_computed()
-                .check(Check::Rule(Rule { name: "address", problem: |text| address_range(text).err() })),
+                .check(Check::Rule(|text| address_range(text).err())),
             Attribute::new("settings", Kind::TextMap, SETTINGS),
-            Attribute::text("ttl", TTL).check(Check::Rule(Rule { name: "ttl", problem: super::unattended::ttl_problem })),
+            Attribute::text("ttl", TTL).check(Check::Rule(super::unattended::ttl_problem)),
             timeouts::attribute(),
             Attribute::text("expires_at", "When the cluster is deleted, in RFC 3339 format. Null if it has no time to live.").computed(),
             Attribute::text("auto_upgraded_from", AUTO_UPGRADED_FROM).computed(),

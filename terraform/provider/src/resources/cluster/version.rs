@@ -150,7 +150,7 @@ mod tests {
             let blocked = severity == Some(Severity::Blocks);
             let findings = severity.map(|severity| Finding { severity, object: "nodes/a".into(), ..Finding::default() }).into_iter().collect();
             let found = step("v1.36", to).unwrap().judge("shop", &UpgradeResult { blocked, findings, ..UpgradeResult::default() });
-            found.iter().map(|found| (found.is_error(), found.detail.contains("nodes/a"))).collect::<Vec<_>>()
+            found.iter().map(|found| (found.severity == crate::framework::Severity::Error, found.detail.contains("nodes/a"))).collect::<Vec<_>>()
         };
         assert!(told("v1.37", None).is_empty());
         assert_eq!(told("v1.37", Some(Severity::Warning)), [(false, true)]);

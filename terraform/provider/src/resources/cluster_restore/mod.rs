@@ -8,14 +8,13 @@ use serde::{Deserialize, Serialize};
 use wheelhouse_base::{Moment, rfc3339};
 use wheelhouse_tenant_types::RestoreRequest;
 
-use crate::framework::check::Rule;
 use crate::framework::{Attribute, Check, Context, Diagnostic, Failure, Kind, Resource, Schema, Value};
 use crate::resources::cluster::CLUSTER_NAME;
 use crate::resources::timeouts::{BOUNDS, Timeouts};
 use crate::service::{Clock, explain, patiently};
 
 /// Ages and local times are not accepted: a configuration must name the same moment in every run.
-pub const MOMENT: Check = Check::Rule(Rule { name: "moment", problem: moment_problem });
+pub const MOMENT: Check = Check::Rule(moment_problem);
 
 /// A restore rewrites the whole cluster, so it gets longer than other operations.
 const DEFAULT_TIMEOUT: &str = "30m";

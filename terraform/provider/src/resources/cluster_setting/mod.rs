@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 use wheelhouse_kinds::fleet::cluster::settings::Setting;
 use wheelhouse_tenant_types::SettingValues;
 
-use crate::framework::check::Rule;
 use crate::framework::validate::invalid;
 use crate::framework::{Attribute, Check, Context, Diagnostic, Failure, Path, Resource, Schema, Value};
 use crate::resources::cluster::CLUSTER_NAME;
@@ -69,7 +68,7 @@ impl Resource for ClusterSettingResource {
                 Attribute::text("name", "Name of the setting, as `wheelhouse cluster settings` lists it.")
                     .required()
                     .replaces()
-                    .check(Check::Rule(Rule { name: "setting", problem: |name| Setting::public(name).err() })),
+                    .check(Check::Rule(|name| Setting::public(name).err())),
                 Attribute::text("value", "A switch is `true` or `false`, and commas separate the entries of a list.").required(),
             ],
         )

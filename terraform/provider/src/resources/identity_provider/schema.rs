@@ -3,16 +3,11 @@
 use wheelhouse_kinds::fleet::account_settings::{DEFAULT_LOGIN_HOURS, MAX_LOGIN_HOURS, provider_name};
 use wheelhouse_tenant_types::Preset;
 
-use crate::framework::check::Rule;
 use crate::framework::{Attribute, Check, Kind, Schema};
 
-const NAME: Check =
-    Check::Rule(Rule { name: "provider name", problem: |text| provider_name(text).err().map(|problem| format!("is not valid: {problem}")) });
+const NAME: Check = Check::Rule(|text| provider_name(text).err().map(|problem| format!("is not valid: {problem}")));
 
-const KEY_SET: Check = Check::Rule(Rule {
-    name: "key set",
-    problem: |text| super::state::key_set(text).is_none().then(|| "must be a JSON object with a list of `keys`".to_owned()),
-});
+const KEY_SET: Check = Check::Rule(|text| super::state::key_set(text).is_none().then(|| "must be a JSON object with a list of `keys`".to_owned()));
 
 pub fn schema() -> Schema {
     let message = || Attribute::text("message", "What a refused user reads.");

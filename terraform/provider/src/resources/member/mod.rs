@@ -11,12 +11,11 @@ use wheelhouse_kinds::fleet::account_settings::member_name;
 use wheelhouse_kinds::fleet::role::{EVERY_CLUSTER, pattern as cluster_pattern};
 use wheelhouse_tenant_types::{self as types, MemberRequest};
 
-use crate::framework::check::Rule;
 use crate::framework::validate::invalid;
 use crate::framework::{Attribute, Change, Check, Context, Diagnostic, Failure, Kind, Path, Resource, Schema, Value};
 use crate::service::{LONG, explain, list, patiently, remove};
 
-const NAME: Check = Check::Rule(Rule { name: "member name", problem: |text| member_name(text).err() });
+const NAME: Check = Check::Rule(|text| member_name(text).err());
 
 pub struct MemberResource;
 
@@ -39,14 +38,14 @@ impl Member {
 
 /// The attribute `role` of members and API keys.
 pub fn role(description: &'static str) -> Attribute {
-    Attribute::text("role", description).replaces().check(Check::Rule(Rule { name: "role", problem: |text| text.parse::<Role>().err() }))
+    Attribute::text("role", description).replaces().check(Check::Rule(|text| text.parse::<Role>().err()))
 }
 
 /// The attribute `clusters` of members and API keys.
 pub fn clusters() -> Attribute {
     Attribute::new("clusters", Kind::Texts, "Patterns of the clusters that the role is for, such as `pr-*`. `*` also covers the account itself.")
         .replaces()
-        .check(Check::Rule(Rule { name: "pattern", problem: |text| cluster_pattern(text).err() }))
+        .check(Check::Rule(|text| cluster_pattern(text).err()))
 }
 
 /// A list that came out empty must not be taken for all clusters.

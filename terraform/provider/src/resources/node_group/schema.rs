@@ -7,14 +7,13 @@ use wheelhouse_kinds::kind::{RequestContext, TypedKind};
 use wheelhouse_tenant_types::parse;
 
 use super::state::NodeGroup;
-use crate::framework::check::Rule;
 use crate::framework::validate::invalid;
 use crate::framework::{Attribute, Check, Diagnostic, Kind, Path, Schema, Value};
 use crate::replacements;
 use crate::resources::cluster::CLUSTER_NAME;
 use crate::resources::timeouts;
 
-const PROVIDER: Check = Check::Rule(Rule { name: "provider", problem: provider_problem });
+const PROVIDER: Check = Check::Rule(provider_problem);
 
 fn provider_problem(name: &str) -> Option<String> {
     ProviderKind::of(name).is_none().then(|| "must be ec2, local, ec2.NAME or driver.NAME".to_owned())

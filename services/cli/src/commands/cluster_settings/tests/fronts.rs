@@ -75,9 +75,9 @@ impl User<'_> {
             Front::Rest => {
                 let api = self.service.api(&self.key);
                 let result = if is_new {
-                    api.post("/v1/clusters", &json!({"name": cluster, "network": spec["network"], "settings": {name: value}})).await
+                    api.create::<Value>("/v1/clusters", &json!({"name": cluster, "network": spec["network"], "settings": {name: value}})).await
                 } else {
-                    api.patch(&format!("/v1/clusters/{cluster}/settings"), &json!({name: value})).await
+                    api.write(Method::PATCH, &format!("/v1/clusters/{cluster}/settings"), &json!({name: value})).await
                 };
                 result.map(drop).map_err(|error| error.to_string())
             }
@@ -112,7 +112,7 @@ impl User<'_> {
                 let Ok((_, Cluster::Settings(options))) = self.command_line(&["settings", cluster]) else { panic!("not `cluster settings`") };
                 super::super::exchange(&api, options).await.unwrap().value.values[name].clone()
             }
-            Front::Rest => api.get(&format!("/v1/clusters/{cluster}/settings")).await.unwrap()[name].clone(),
+            Front::Rest => api.read::<Value>(&format!("/v1/clusters/{cluster}/settings")).await.unwrap()[name].clone(),
             Front::Console => {
                 let path = format!("/clusters/{cluster}/named-settings");
                 let page = send(&self.signed_in().await.0, Method::GET, &path, FORM, String::new()).await.unwrap().1;
@@ -125,7 +125,7 @@ impl User<'_> {
                 let mut state = self.terraform_state.clone();
                 state.set("settings", framework::Value::map([(name, "\0".into())]));
                 let registry = wheelhouse_terraform::registry();
-                let refreshed = registry.resources()["wheelhouse_cluster"].steps.read(&self.terraform_context(), &state).await;
+                let refreshed = registry.resources["wheelhouse_cluster"].steps.read(&self.terraform_context(), &state).await;
                 self.setting.parse(refreshed.state.get("settings").get(name).text().unwrap()).unwrap()
             }
             Front::ServerSideApply | Front::MergePatch => {
@@ -185,7 +185,7 @@ impl User<'_> {
     /// Validates, plans and applies, and checks the result against the plan as Terraform does.
     async fn terraform_apply(&mut self, config: &Value) -> Result<(), String> {
         let registry = wheelhouse_terraform::registry();
-        let resource = &registry.resources()["wheelhouse_cluster"];
+        let resource = &registry.resources["wheelhouse_cluster"];
         let config = resource.schema.complete(framework::Value::from_json(config));
         if let Some(problem) = resource.steps.validate(&config).pop() {
             return Err(problem.detail);

@@ -107,13 +107,13 @@ async fn retried_creation_records_its_settings_once_and_other_settings_are_refus
     let service = Service::start().await;
     let api = service.sign_up().await;
     let body = |is_on: bool| json!({"name": "shop", "settings": {"deletionProtection": is_on}});
-    let first = api.once("once").unwrap().post("/v1/clusters", &body(true)).await.unwrap();
-    assert_eq!(api.once("once").unwrap().post("/v1/clusters", &body(true)).await.unwrap()["id"], first["id"]);
-    assert_eq!(api.once("once").unwrap().post("/v1/clusters", &body(false)).await.unwrap_err().code(), 422);
+    let first = api.once("once").unwrap().create::<Value>("/v1/clusters", &body(true)).await.unwrap();
+    assert_eq!(api.once("once").unwrap().create::<Value>("/v1/clusters", &body(true)).await.unwrap()["id"], first["id"]);
+    assert_eq!(api.once("once").unwrap().create::<Value>("/v1/clusters", &body(false)).await.unwrap_err().code(), 422);
     assert_eq!(service.audited("shop", "deletionProtection").await, [json!({"from": null, "to": true})]);
 
     for settings in [json!({"deletionProtection": false}), json!({"held": true}), json!({"allowedAddresses": ["10.0.0.1"]}), json!([])] {
-        let refused = api.post("/v1/clusters", &json!({"name": "other", "deletionProtection": true, "settings": settings})).await;
+        let refused = api.create::<Value>("/v1/clusters", &json!({"name": "other", "deletionProtection": true, "settings": settings})).await;
         assert_eq!(refused.unwrap_err().code(), 422, "{settings}");
     }
 }
@@ -127,8 +127,8 @@ async fn clone_inherits_the_cloned_settings_and_takes_those_that_it_is_given() {
         Setting::all_public().map(|setting| (setting.name, value(setting))).collect()
     };
     let create = async |name: &str, from: Value, settings: Value| {
-        api.post("/v1/clusters", &json!({"name": name, "from": from, "settings": settings})).await?;
-        api.get(&format!("/v1/clusters/{name}/settings")).await
+        api.create::<Value>("/v1/clusters", &json!({"name": name, "from": from, "settings": settings})).await?;
+        api.read::<Value>(&format!("/v1/clusters/{name}/settings")).await.map(|reply| reply.value)
     };
     let shop = || json!({"cluster": "shop"});
     // A protected cluster cannot expire.

@@ -117,7 +117,7 @@ impl Service {
 
     /// Returns the owner's client of a new account.
     pub async fn sign_up(&self) -> Api {
-        let tenant = self.api("").post("/v1/tenants", &json!({"name": "shop", "email": "ops@example.com"})).await.unwrap();
+        let tenant = self.api("").create::<Value>("/v1/tenants", &json!({"name": "shop", "email": "ops@example.com"})).await.unwrap();
         self.api(tenant["apiKey"]["key"].as_str().unwrap())
     }
 
@@ -141,7 +141,7 @@ impl Service {
 }
 
 pub async fn key_with(owner: &Api, role: Role) -> String {
-    owner.post("/v1/api-keys", &json!({"role": role})).await.unwrap()["key"].as_str().unwrap().to_owned()
+    owner.create::<Value>("/v1/api-keys", &json!({"role": role})).await.unwrap()["key"].as_str().unwrap().to_owned()
 }
 
 /// Returns the cookie that the response sets, and its body. The body of a failure is the error.
