@@ -218,7 +218,7 @@ mod tests {
     fn planned(body: Value, max_credential_days: Option<u32>) -> Value {
         match plan(&request(body), &AccountSettingsSpec { max_credential_days, ..AccountSettingsSpec::default() }) {
             Ok((grant, lifetime)) => json!([grant, lifetime.map(|lifetime| lifetime.as_secs())]),
-            Err(problem) => problem.errors[0]["field"].clone(),
+            Err(problem) => json!(problem.errors[0].field),
         }
     }
 

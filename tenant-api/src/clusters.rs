@@ -205,12 +205,10 @@ pub(crate) async fn patch_spec(caller: &Caller, name: &str, spec: Value) -> Resu
     let mut patch = settings::merge_patch(&spec);
     sign(caller, &spec, &mut patch);
     let patched = caller.clusters().patch::<Cluster>(name, "", PatchKind::Merge, "", &patch).await;
-    if let Ok(cluster) = &patched
-        && spec.get(EXPIRES_AT.setting.name).is_some()
-    {
-        expiry::require_not_deleting(cluster)?;
-    }
     if let Ok(cluster) = &patched {
+        if spec.get(EXPIRES_AT.setting.name).is_some() {
+            expiry::require_not_deleting(cluster)?;
+        }
         let after = cluster.fields();
         for field in spec.as_object().into_iter().flat_map(|fields| fields.keys()).filter(|field| before[*field] != after[*field]) {
             record::difference(field, &settings::shown(field, &before[field]), &settings::shown(field, &after[field]));

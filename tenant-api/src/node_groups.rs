@@ -35,34 +35,26 @@ const ATTEMPTS: usize = 8;
 /// How long a request waits for the controllers to read the volumes again. They usually need under a second.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What is said once: a [`Settings`] with the group's name and provider beside it.
-pub struct Create {
-    pub name: String,
-    pub provider: Option<String>,
-    pub settings: Settings,
+/// Checks the name.
+pub fn new_request(name: String, provider: Option<String>, settings: Settings) -> Result<NodeGroupRequest, Problem> {
+    if name.is_empty() {
+        return Err(Problem::invalid("name", "is required"));
+    }
+    parse::node_group_name(&name).map_err(|rule| Problem::invalid("name", rule))?;
+    Ok(NodeGroupRequest { name, provider, settings })
 }
 
-impl Create {
-    pub fn new(name: String, provider: Option<String>, settings: Settings) -> Result<Self, Problem> {
-        if name.is_empty() {
-            return Err(Problem::invalid("name", "is required"));
-        }
-        parse::node_group_name(&name).map_err(|rule| Problem::invalid("name", rule))?;
-        Ok(Self { name, provider, settings })
-    }
-
-    /// `serde(flatten)` does not refuse unknown fields, so the two are told apart here.
-    fn read(bytes: &Bytes) -> Result<Self, Problem> {
-        let mut all: Map<String, Value> = body(bytes)?;
-        let mut text = |field: &str| match all.remove(field) {
-            None | Some(Value::Null) => Ok(None),
-            Some(Value::String(text)) => Ok(Some(text)),
-            Some(_) => Err(Problem::invalid(field, "must be a string")),
-        };
-        let (name, provider) = (text("name")?, text("provider")?);
-        let settings = serde_json::from_value(Value::Object(all)).map_err(|error| Problem::invalid("body", error.to_string()))?;
-        Self::new(name.unwrap_or_default(), provider, settings)
-    }
+/// `serde(flatten)` does not refuse unknown fields, so the two are told apart here.
+fn read_request(bytes: &Bytes) -> Result<NodeGroupRequest, Problem> {
+    let mut all: Map<String, Value> = body(bytes)?;
+    let mut text = |field: &str| match all.remove(field) {
+        None | Some(Value::Null) => Ok(None),
+        Some(Value::String(text)) => Ok(Some(text)),
+        Some(_) => Err(Problem::invalid(field, "must be a string")),
+    };
+    let (name, provider) = (text("name")?, text("provider")?);
+    let settings = serde_json::from_value(Value::Object(all)).map_err(|error| Problem::invalid("body", error.to_string()))?;
+    new_request(name.unwrap_or_default(), provider, settings)
 }
 
 /// The settings that are fields of the spec. The others become annotations.
@@ -73,7 +65,7 @@ fn spec_fields(settings: &Settings) -> Map<String, Value> {
     }
 }
 
-pub async fn make(app: &App, caller: &Caller, cluster: &str, request: Create, idempotency: &Idempotency) -> Result<NodeGroup, Problem> {
+pub async fn make(app: &App, caller: &Caller, cluster: &str, request: NodeGroupRequest, idempotency: &Idempotency) -> Result<NodeGroup, Problem> {
     check_offer(app, caller, request.provider.as_deref().unwrap_or_default(), &request.settings).await?;
     let owner = clusters::find(caller, cluster).await?;
     clusters::backups::require_not_deleting(&owner)?;
@@ -126,7 +118,7 @@ pub async fn create(
     headers: HeaderMap,
     sent: Sent<NodeGroupRequest>,
 ) -> Result<(StatusCode, Json<types::NodeGroup>), Problem> {
-    let request = Create::read(&sent.bytes)?;
+    let request = read_request(&sent.bytes)?;
     let group = make(&app, &caller, &cluster, request, &Idempotency::of_request(&headers, &sent.bytes)?).await?;
     Ok((StatusCode::ACCEPTED, Json(public(&group))))
 }
@@ -411,7 +403,7 @@ mod tests {
 
     #[test]
     fn a_misspelt_field_is_named_at_creation_and_at_a_change() {
-        let read = |text: &'static str| Create::read(&Bytes::from_static(text.as_bytes()));
+        let read = |text: &'static str| read_request(&Bytes::from_static(text.as_bytes()));
         let made = read(r#"{"name": "workers", "provider": "local", "desired": 2, "diskGiB": 30}"#).unwrap();
         assert_eq!((made.name.as_str(), made.provider.as_deref()), ("workers", Some("local")));
         assert_eq!(spec_fields(&made.settings), *json!({"desired": 2, "diskGiB": 30}).as_object().unwrap());

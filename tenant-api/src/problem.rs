@@ -4,12 +4,12 @@ pub(crate) mod rejections;
 
 use axum::http::{HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
-use serde_json::{Value, json};
+use serde_json::json;
 use wheelhouse_base::phrases::{self, ALREADY_EXISTS, BEING_IMPORTED, EXCEEDED_QUOTA};
 use wheelhouse_client::ClientError;
 use wheelhouse_meta::field::ErrorList;
 use wheelhouse_meta::status::RESOURCE_VERSION_TOO_LARGE;
-use wheelhouse_tenant_types as types;
+use wheelhouse_tenant_types::{self as types, FieldProblem};
 
 /// The `reason` of the Status that replaces a 403 of a cluster that is still being created.
 pub(crate) const STARTING: &str = "ClusterStarting";
@@ -22,7 +22,7 @@ pub struct Problem {
     pub title: &'static str,
     pub detail: String,
     /// Which fields of the body are wrong: `{"field": "replicas", "message": "…"}`.
-    pub errors: Vec<Value>,
+    pub errors: Vec<FieldProblem>,
     pub retry_after: Option<u32>,
 }
 
@@ -38,7 +38,7 @@ impl Problem {
     pub fn invalid(field: &str, message: impl Into<String>) -> Self {
         let message = message.into();
         let mut problem = Self::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", "The request has invalid fields", format!("{field}: {message}"));
-        problem.errors.push(json!({"field": field, "message": message}));
+        problem.errors.push(FieldProblem { field: field.to_owned(), message });
         problem
     }
 
@@ -48,7 +48,7 @@ impl Problem {
             return Ok(());
         }
         let detail = errors.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ");
-        let errors = errors.iter().map(|error| json!({"field": error.field, "message": error.body()})).collect();
+        let errors = errors.iter().map(|error| FieldProblem { field: error.field.to_string(), message: error.body() }).collect();
         Err(Self { detail, errors, ..Self::invalid("", "") })
     }
 
@@ -123,11 +123,9 @@ impl Problem {
             422 => match error {
                 ClientError::Status(status) => {
                     let causes = status.details.iter().flat_map(|details| &details.causes);
-                    let errors: Vec<Value> = causes.map(|cause| json!({"field": public_field(&cause.field), "message": cause.message})).collect();
-                    let texts: Vec<String> = errors
-                        .iter()
-                        .map(|e| format!("{}: {}", e["field"].as_str().unwrap_or_default(), e["message"].as_str().unwrap_or_default()))
-                        .collect();
+                    let errors: Vec<_> =
+                        causes.map(|cause| FieldProblem { field: public_field(&cause.field).to_owned(), message: cause.message.clone() }).collect();
+                    let texts: Vec<_> = errors.iter().map(|error| format!("{}: {}", error.field, error.message)).collect();
                     Self { detail: texts.join("; "), errors, ..Self::invalid("", "") }
                 }
                 _ => Self::bad_request(error.to_string()),
@@ -174,7 +172,7 @@ impl IntoResponse for Problem {
             title: self.title.to_owned(),
             status: self.status.as_u16(),
             detail: self.detail.clone(),
-            errors: self.errors.iter().filter_map(|error| serde_json::from_value(error.clone()).ok()).collect(),
+            errors: self.errors.clone(),
         };
         let mut response = (self.status, json!(body).to_string()).into_response();
         let headers = response.headers_mut();

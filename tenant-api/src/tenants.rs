@@ -55,8 +55,8 @@ pub async fn make(app: &App, from: IpAddr, request: SignUp, draw: &mut Draw) -> 
             problem.detail = "sign-up timed out; try again, with the same Idempotency-Key if you sent one".into();
         }
         for entry in &mut problem.errors {
-            if entry["field"] == "displayName" {
-                entry["field"] = json!("name");
+            if entry.field == "displayName" {
+                entry.field = "name".into();
             }
         }
         problem

@@ -129,7 +129,7 @@ mod tests {
             (json!({"group": "okta:sre", "role": "viewer"}), "group"),
             (json!({"user": "acme:ada", "role": "viewer", "clusters": ["Shop"]}), "clusters[0]"),
         ] {
-            assert_eq!(added(&mut settings, request).unwrap_err().errors[0]["field"], field);
+            assert_eq!(added(&mut settings, request).unwrap_err().errors[0].field, field);
         }
         assert!(settings.members.is_empty());
     }

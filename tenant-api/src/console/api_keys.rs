@@ -153,7 +153,7 @@ async fn shown(session: &Session, query: &Page, outcome: Outcome<'_>) -> Result<
     let list = api_keys::all(&session.caller, query).await?;
     let account = session.account();
     let token = (session.caller.account_role() == Some(Role::Owner)).then_some(account.token.as_str());
-    let body = view(&View { token, list: &list, own: &session.key_id, outcome: &outcome });
+    let body = view(&View { token, list: &list, own: &session.caller.key().id, outcome: &outcome });
     Ok(account.page("API keys", "/api-keys", outcome.problem, body))
 }
 

@@ -279,6 +279,6 @@ mod tests {
     fn a_preset_adds_its_rule_or_names_what_it_lacks() {
         let request = |form: &str| serde_urlencoded::from_str::<NewProvider>(form).unwrap().request();
         assert_eq!(request("preset=google&directory=example.com").unwrap().claim_validation_rules[0].claim, "hd");
-        assert_eq!(request("preset=google").unwrap_err().errors[0]["field"], "directory");
+        assert_eq!(request("preset=google").unwrap_err().errors[0].field, "directory");
     }
 }

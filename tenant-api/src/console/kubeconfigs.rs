@@ -26,10 +26,10 @@ pub const LIVES: [(&str, &str); 5] = [("3600", "1 hour"), ("28800", "8 hours"), 
 
 /// A request for a kubeconfig or a node token.
 #[derive(Default, Deserialize)]
+#[serde(default)]
 pub struct Wanted {
-    #[serde(default)]
     description: String,
-    #[serde(default, rename = "ttlSeconds")]
+    #[serde(rename = "ttlSeconds")]
     ttl: String,
 }
 

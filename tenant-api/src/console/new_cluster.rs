@@ -16,24 +16,21 @@ use crate::problem::Problem;
 use crate::{clusters, versions};
 
 #[derive(Default, Deserialize)]
+#[serde(default)]
 pub struct NewCluster {
-    #[serde(default)]
     name: String,
-    #[serde(default)]
     replicas: String,
-    #[serde(default)]
     version: String,
-    #[serde(default, rename = "network.podCIDR")]
+    #[serde(rename = "network.podCIDR")]
     pod_cidr: String,
-    #[serde(default, rename = "network.serviceCIDR")]
+    #[serde(rename = "network.serviceCIDR")]
     service_cidr: String,
-    #[serde(default, rename = "network.dns")]
+    #[serde(rename = "network.dns")]
     dns: String,
-    #[serde(default, rename = "allowedAddresses")]
+    #[serde(rename = "allowedAddresses")]
     addresses: String,
-    #[serde(default, rename = "ttlSeconds")]
+    #[serde(rename = "ttlSeconds")]
     ttl: String,
-    #[serde(default)]
     families: String,
     #[serde(flatten)]
     settings: Typed,

@@ -8,7 +8,7 @@ use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::{reason, state};
 use wheelhouse_tenant_types::group_volumes::{self, MACHINES_RETAINED};
 use wheelhouse_tenant_types::offer::Offer;
-use wheelhouse_tenant_types::{Cluster as PublicCluster, Items, NodeGroupPatch as Settings, consent, scaling, url};
+use wheelhouse_tenant_types::{Cluster as PublicCluster, Items, NodeGroupPatch as Settings, NodeGroupRequest, consent, scaling, url};
 
 use super::edit_node_group::{format_labels, labels_field, parse_labels};
 use super::form::Submitted;
@@ -17,26 +17,21 @@ use super::parts::{ACTIONS, Field, choice, confirmed, data_table, empty, field, 
 use super::session::Session;
 use super::sign_in::Nothing;
 use super::stream::Fragment;
-use crate::node_groups::{self, Create, blocked_by};
+use crate::node_groups::{self, blocked_by};
 use crate::problem::Problem;
 
 #[derive(Default, Deserialize)]
+#[serde(default)]
 pub struct NewGroup {
-    #[serde(default)]
     name: String,
-    #[serde(default)]
     provider: String,
-    #[serde(default)]
     min: String,
-    #[serde(default)]
     desired: String,
-    #[serde(default)]
     max: String,
-    #[serde(default, rename = "instanceTypes")]
+    #[serde(rename = "instanceTypes")]
     instance_types: String,
-    #[serde(default, rename = "diskGiB")]
+    #[serde(rename = "diskGiB")]
     disk_gib: String,
-    #[serde(default)]
     labels: String,
 }
 
@@ -44,7 +39,7 @@ const FIELDS: [&str; 8] = ["name", "provider", "min", "desired", "max", "instanc
 
 impl NewGroup {
     /// The request to the API, which has the last word: a number that is none is passed on as -1.
-    fn request(&self) -> Result<Create, Problem> {
+    fn request(&self) -> Result<NodeGroupRequest, Problem> {
         let types: Vec<String> = self.instance_types.split([',', ' ']).filter(|word| !word.is_empty()).map(str::to_owned).collect();
         if given(&self.desired).is_none() && given(&self.max).is_none() && !self.name.trim().is_empty() {
             return Err(Problem::invalid("desired", "is required, unless you set a maximum for autoscaling"));
@@ -59,7 +54,7 @@ impl NewGroup {
             labels: given(&self.labels).map(parse_labels).transpose()?,
             ..Settings::default()
         };
-        Create::new(self.name.trim().to_owned(), given(&self.provider).map(str::to_owned), settings)
+        node_groups::new_request(self.name.trim().to_owned(), given(&self.provider).map(str::to_owned), settings)
     }
 }
 

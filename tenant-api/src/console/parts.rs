@@ -126,8 +126,7 @@ pub fn done(code: Option<&str>) -> Markup {
 
 /// What was wrong with one field.
 pub fn error_of<'a>(problem: Option<&'a Problem>, field: &str) -> Option<&'a str> {
-    let error = problem?.errors.iter().find(|error| error["field"] == field)?;
-    error["message"].as_str().map(rule_of)
+    problem?.errors.iter().find(|error| error.field == field).map(|error| rule_of(&error.message))
 }
 
 /// The rule in a validation message. The form already shows the rejected value, and a regular expression does not help a user.
@@ -147,8 +146,7 @@ fn rule_of(message: &str) -> &str {
 /// What was wrong, where it belongs to none of the `fields` that the form shows.
 pub fn trouble(problem: Option<&Problem>, fields: &[&str]) -> Markup {
     let Some(problem) = problem else { return html! {} };
-    let is_elsewhere = |error: &&serde_json::Value| error["field"].as_str().is_none_or(|field| !fields.contains(&field));
-    if !problem.errors.is_empty() && !problem.errors.iter().any(|error| is_elsewhere(&error)) {
+    if !problem.errors.is_empty() && problem.errors.iter().all(|error| fields.contains(&error.field.as_str())) {
         return html! {};
     }
     html! { div.trouble role="alert" { p.what { (problem.title) } p { (prose(&problem.detail)) } } }

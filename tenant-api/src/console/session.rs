@@ -53,8 +53,6 @@ struct Sealed {
 pub struct Session {
     pub app: App,
     pub id: Id,
-    /// The id of the key that was signed in with.
-    pub key_id: String,
     pub caller: Caller,
     /// `https://host:port` as the browser reached it, for commands that pages show.
     pub origin: String,
@@ -141,7 +139,7 @@ impl Session {
         }
         let host = parts.uri.authority().map(|authority| authority.as_str()).or_else(|| parts.headers.get("host")?.to_str().ok());
         let host = host.filter(|host| host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-.:[]".contains(&byte)));
-        Ok(Self { app: app.clone(), id: opened.id, key_id: opened.key.id, caller, origin: format!("https://{}", host.unwrap_or("HOST")) })
+        Ok(Self { app: app.clone(), id: opened.id, caller, origin: format!("https://{}", host.unwrap_or("HOST")) })
     }
 }
 

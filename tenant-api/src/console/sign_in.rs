@@ -7,7 +7,7 @@ use axum::http::request::Parts;
 use axum::response::{AppendHeaders, IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
-use serde_json::json;
+use wheelhouse_tenant_types::FieldProblem;
 
 use super::cookies;
 use super::form::{Submitted, token};
@@ -95,7 +95,7 @@ pub async fn submit(State(app): State<App>, form: Submitted<Visit, SignIn>) -> R
             Ok((AppendHeaders(cookies), Redirect::to(own_page(&fields.next))).into_response())
         }
         Err(mut problem) if problem.status == StatusCode::UNAUTHORIZED => {
-            problem.errors.push(json!({"field": "key", "message": problem.detail}));
+            problem.errors.push(FieldProblem { field: "key".into(), message: problem.detail.clone() });
             let token = token(&app, &visit);
             // 422 and not 401: this page is the answer, and there is nowhere else to sign in.
             Ok(shown(StatusCode::UNPROCESSABLE_ENTITY, &visit, &View { token: &token, next: &fields.next, done: None, problem: Some(&problem) }))
@@ -119,7 +119,7 @@ pub async fn sign_out(State(app): State<App>, parts: Parts, _: Submitted<Session
         && session.caller.stored_key().is_login()
         && let Err(problem) = api_keys::end(&app, &session.caller).await
     {
-        tracing::warn!(key = %session.key_id, reason = %problem.detail, "failed to revoke a login at sign-out");
+        tracing::warn!(key = %session.caller.key().id, reason = %problem.detail, "failed to revoke a login at sign-out");
     }
     ([(SET_COOKIE, cookies::clear(cookies::SESSION))], Redirect::to("/sign-in?done=signed-out")).into_response()
 }

@@ -17,12 +17,10 @@ use crate::state::App;
 use crate::tenants::{self, Welcome};
 
 #[derive(Default, Deserialize)]
+#[serde(default)]
 pub struct SignUp {
-    #[serde(default)]
     name: String,
-    #[serde(default)]
     email: String,
-    #[serde(default)]
     invitation: String,
 }
 

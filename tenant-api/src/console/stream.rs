@@ -133,7 +133,7 @@ impl Sender {
 
 /// The list of clusters.
 pub async fn of_clusters(State(app): State<App>, session: Session) -> Result<Response, Problem> {
-    let viewer = app.live.viewer(&session.caller, &session.key_id)?;
+    let viewer = app.live.viewer(&session.caller)?;
     let caller = session.caller;
     let shows = move |picture: &Picture| {
         let Some(clusters) = &picture.clusters else { return Show::Fragments(Vec::new()) };
@@ -147,7 +147,7 @@ pub async fn of_clusters(State(app): State<App>, session: Session) -> Result<Res
 /// One cluster, on all of its pages.
 pub async fn of_cluster(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
     // In this order: whatever changes after the read is seen.
-    let viewer = app.live.viewer(&session.caller, &session.key_id)?;
+    let viewer = app.live.viewer(&session.caller)?;
     let first = Arc::new(find(&session.caller, &name).await?);
     let is_admin = session.caller.may(Role::Admin, &name);
     let shows = move |picture: &Picture| match newest(picture, &first) {
@@ -166,7 +166,7 @@ pub async fn of_cluster(State(app): State<App>, session: Session, Path(name): Pa
 
 /// The nodes of a cluster and its node groups.
 pub async fn of_nodes(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
-    let viewer = app.live.viewer(&session.caller, &session.key_id)?;
+    let viewer = app.live.viewer(&session.caller)?;
     let first = Arc::new(find(&session.caller, &name).await?);
     // A cluster that is not ready has no nodes to follow. Once it is, another stream does.
     let was_ready = public(&app, &first).state == ClusterState::Ready;

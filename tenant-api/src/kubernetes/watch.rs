@@ -44,7 +44,7 @@ struct Watch {
 pub(super) async fn start(call: Call) -> Result<Response, Failure> {
     let app = &call.app;
     let slot = app.gateway.begin_watch(call.caller.id())?;
-    let viewer = app.live.viewer(&call.caller, &call.caller.key().id)?;
+    let viewer = app.live.viewer(&call.caller)?;
     let client = client_of_file(&app.system_kubeconfig).map_err(|error| {
         tracing::error!(%error, "failed to load the system kubeconfig");
         Problem::unavailable("failed to start the watch; try again")

@@ -57,6 +57,7 @@ struct Tenant {
 }
 
 /// Objects of one kind in one namespace.
+#[derive(Default)]
 struct Shelf<T> {
     by_name: BTreeMap<String, Arc<T>>,
     /// The newest resourceVersion seen here.
@@ -210,10 +211,10 @@ impl Live {
     }
 
     /// A view of what the caller has, for as long as its key counts.
-    pub fn viewer(self: &Arc<Self>, caller: &Caller, key_id: &str) -> Result<Viewer, Problem> {
+    pub fn viewer(self: &Arc<Self>, caller: &Caller) -> Result<Viewer, Problem> {
         let key = caller.stored_key();
         let until = key.expires_at().map(|at| Instant::now() + at.since(SystemClock.now()));
-        Ok(Viewer { settings: key.is_login().then_some(caller.settings_revision()), until, ..self.viewer_of(caller.namespace(), key_id)? })
+        Ok(Viewer { settings: key.is_login().then_some(caller.settings_revision()), until, ..self.viewer_of(caller.namespace(), &caller.key().id)? })
     }
 
     fn viewer_of(self: &Arc<Self>, namespace: String, key_id: &str) -> Result<Viewer, Problem> {
@@ -246,12 +247,6 @@ impl Tenant {
 
     fn tell(&self) {
         self.changed.send_replace(());
-    }
-}
-
-impl<T> Default for Shelf<T> {
-    fn default() -> Self {
-        Self { by_name: BTreeMap::new(), version: 0 }
     }
 }
 

@@ -10,7 +10,7 @@ use serde_json::json;
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_meta::uri::escape;
-use wheelhouse_tenant_types::{Backup, Change, RestoreObjectsRequest, UndoRequest};
+use wheelhouse_tenant_types::{Backup, Change, Diff, RestoreObjectsRequest, UndoRequest};
 
 use super::past_moment;
 use super::relay::{self, Relayed};
@@ -53,10 +53,6 @@ pub async fn diff(OnCluster(app, caller, cluster): OnCluster, Query(given): Quer
 
 /// Who has written the objects of a namespace since a revision.
 pub(crate) async fn changes_since(app: &App, caller: &Caller, cluster: &Cluster, from: u64, namespace: &str) -> Result<Vec<Change>, Problem> {
-    #[derive(serde::Deserialize)]
-    struct Diff {
-        changes: Vec<Change>,
-    }
     let path = format!("{BASE}/diff?from={from}&namespace={}", escape(namespace));
     Ok(relay::send(app, caller, cluster, Method::GET, &path, Bytes::new()).await?.json::<Diff>().await?.changes)
 }

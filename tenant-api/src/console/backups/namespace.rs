@@ -1,14 +1,13 @@
 //! Restoring one namespace: a dry run first, then a second form that applies it.
 
-use std::collections::BTreeMap;
-
 use axum::extract::Path;
 use axum::response::Response;
 use maud::{Markup, html};
 use serde::Deserialize;
-use wheelhouse_base::Point;
 use wheelhouse_kinds::fleet::Cluster;
-use wheelhouse_tenant_types::{Cluster as PublicCluster, RestoreObjectsRequest, RestoreVolumesRequest};
+use wheelhouse_tenant_types::{
+    Change, Cluster as PublicCluster, ObjectName, RestoreAction, RestoreObjectsRequest, RestoreVolumesRequest, RestoredObject, RestoredObjects,
+};
 
 use super::moment::{Choice, Picker};
 use super::{form_page, point};
@@ -42,30 +41,6 @@ pub struct Fields {
     choice: Choice,
 }
 
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Report {
-    at: Point,
-    dry_run: bool,
-    objects: Vec<Outcome>,
-    #[serde(default)]
-    created_since: Vec<Outcome>,
-}
-
-#[derive(Clone, Default, Deserialize)]
-#[serde(default)]
-struct Outcome {
-    action: String,
-    #[serde(rename = "apiVersion")]
-    api_version: String,
-    kind: String,
-    name: String,
-    message: String,
-    /// Who has written it since the moment. Only a preview has them.
-    #[serde(skip)]
-    authors: String,
-}
-
 pub async fn page(session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
     Ok(form_page(&ClusterPage::find(&session, &name).await?, selection, &Fields::default(), None).await)
 }
@@ -74,12 +49,13 @@ pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Fields>) 
     let Submitted { holder: session, fields, .. } = form;
     let page = ClusterPage::find(&session, &name).await?;
     Ok(match run(&session.app, &session.caller, &page.stored, &fields).await {
-        Ok(report) => page.show("/backups", None, outcome(&page.account.token, &page.cluster, &fields, &report)),
+        Ok((report, changes)) => page.show("/backups", None, outcome(&page.account.token, &page.cluster, &fields, &report, &changes)),
         Err(problem) => form_page(&page, selection, &fields, Some(&problem)).await,
     })
 }
 
-async fn run(app: &App, caller: &Caller, cluster: &Cluster, fields: &Fields) -> Result<Report, Problem> {
+/// For a preview, also returns the changes since the moment, which name their authors.
+async fn run(app: &App, caller: &Caller, cluster: &Cluster, fields: &Fields) -> Result<(RestoredObjects, Vec<Change>), Problem> {
     let namespace = fields.namespace.trim();
     if namespace.is_empty() {
         return Err(Problem::invalid("namespace", "must not be empty"));
@@ -97,17 +73,10 @@ async fn run(app: &App, caller: &Caller, cluster: &Cluster, fields: &Fields) -> 
     } else {
         put_back(app, caller, cluster, request).await
     };
-    let mut report: Report = relayed?.json().await?;
-    if report.dry_run {
-        // The preview is still of use if the diff is too large.
-        let changes = changes_since(app, caller, cluster, report.at.revision, namespace).await.unwrap_or_default();
-        let by_name: BTreeMap<_, _> = changes.iter().map(|c| (format!("{} {} {}", c.object.api_version, c.object.kind, c.object.name), c)).collect();
-        for object in report.objects.iter_mut().chain(&mut report.created_since) {
-            let authors = by_name.get(&format!("{} {} {}", object.api_version, object.kind, object.name)).map(|change| change.author_names());
-            object.authors = authors.unwrap_or_default();
-        }
-    }
-    Ok(report)
+    let report: RestoredObjects = relayed?.json().await?;
+    // The preview is still of use if the diff is too large.
+    let changes = if report.dry_run { changes_since(app, caller, cluster, report.at.revision, namespace).await.ok() } else { None };
+    Ok((report, changes.unwrap_or_default()))
 }
 
 fn selection(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fields, problem: Option<&Problem>) -> Markup {
@@ -134,15 +103,15 @@ fn selection(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fie
     }
 }
 
-fn outcome(token: &str, cluster: &PublicCluster, fields: &Fields, report: &Report) -> Markup {
+fn outcome(token: &str, cluster: &PublicCluster, fields: &Fields, report: &RestoredObjects, changes: &[Change]) -> Markup {
+    use RestoreAction::{Failed, Other, Replace, Unchanged};
     let namespace = fields.namespace.trim();
-    let mut rows: Vec<&Outcome> = report.objects.iter().filter(|object| object.action != "Unchanged" || !object.message.is_empty()).collect();
-    rows.sort_by_key(|object| (object.action != "Failed", object.action != "Replace", object.message.is_empty()));
-    let [failed, unchanged] = ["Failed", "Unchanged"].map(|action| report.objects.iter().filter(|object| object.action == action).count());
+    let mut rows: Vec<_> = report.objects.iter().filter(|row| row.action != Unchanged || !row.message.is_empty()).cloned().collect();
+    rows.sort_by_key(|row| (row.action != Failed, row.action != Replace, row.message.is_empty()));
+    let [failed, unchanged] = [Failed, Unchanged].map(|action| report.objects.iter().filter(|row| row.action == action).count());
     let changed = report.objects.len() - failed - unchanged;
-    let kept = |object: &Outcome| Outcome { action: "Kept".to_owned(), message: "created since".to_owned(), ..object.clone() };
-    let newer: Vec<Outcome> = report.created_since.iter().map(kept).collect();
-    rows.extend(&newer);
+    let kept = |object: &ObjectName| RestoredObject { action: Other("Kept".into()), object: object.clone(), message: "created since".into() };
+    rows.extend(report.created_since.iter().map(kept));
     let back = format!("/clusters/{}/backups", cluster.name);
     html! {
         section.card.outcome aria-labelledby="outcome-title" {
@@ -174,21 +143,23 @@ fn outcome(token: &str, cluster: &PublicCluster, fields: &Fields, report: &Repor
                 p { a.button href=(back) { "Back to backups" } }
             }
         }
-        @if !rows.is_empty() { (table(&rows)) }
+        @if !rows.is_empty() { (table(&rows, changes)) }
     }
 }
 
-fn table(rows: &[&Outcome]) -> Markup {
+fn table(rows: &[RestoredObject], changes: &[Change]) -> Markup {
     html! {
         (data_table("Table of objects", &["Name", "Action", "Kind"], html! {
-            @for object in rows.iter().take(MAX_ROWS) {
+            @for RestoredObject { action, object, message } in rows.iter().take(MAX_ROWS) {
+                @let is_same = |other: &ObjectName| other.name == object.name && other.kind == object.kind && other.api_version == object.api_version;
+                @let authors = changes.iter().find(|change| is_same(&change.object)).map(Change::author_names).unwrap_or_default();
                 tr {
                     th scope="row" {
                         (shortened(&object.name))
-                        @if !object.message.is_empty() { @for note in object.message.split("; ") { p.hint { (shortened(note)) } } }
-                        @if !object.authors.is_empty() { p.hint { "Written since by " (shortened(&object.authors)) } }
+                        @if !message.is_empty() { @for note in message.split("; ") { p.hint { (shortened(note)) } } }
+                        @if !authors.is_empty() { p.hint { "Written since by " (shortened(&authors)) } }
                     }
-                    td.state { span.pill.(if object.action == "Failed" { "bad" } else { "good" }) { (object.action) } }
+                    td.state { span.pill.(if *action == RestoreAction::Failed { "bad" } else { "good" }) { (action.as_str()) } }
                     td data-label="Kind" { (shortened(&object.kind)) }
                 }
             }
@@ -202,9 +173,11 @@ mod tests {
     use super::*;
 
     fn page(dry_run: bool, actions: &[&str]) -> String {
-        let objects = actions.iter().map(|action| Outcome { action: (*action).into(), name: "<a>".into(), ..Outcome::default() }).collect();
-        let report = Report { at: Point { revision: 7, ..Point::default() }, dry_run, objects, created_since: vec![Outcome::default()] };
-        outcome("t", &PublicCluster::default(), &Fields { at: "latest".into(), ..Fields::default() }, &report).into_string()
+        let object = ObjectName { name: "<a>".into(), ..ObjectName::default() };
+        let row = |action: &&str| RestoredObject { action: (*action).to_owned().into(), object: object.clone(), message: String::new() };
+        let at = wheelhouse_base::Point { revision: 7, ..Default::default() };
+        let report = RestoredObjects { at, dry_run, objects: actions.iter().map(row).collect(), created_since: vec![ObjectName::default()] };
+        outcome("t", &PublicCluster::default(), &Fields { at: "latest".into(), ..Fields::default() }, &report, &[]).into_string()
     }
 
     #[test]

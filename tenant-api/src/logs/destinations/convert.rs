@@ -123,7 +123,7 @@ mod tests {
             (json!({"webhook": {"url": url}, "send": []}), "send"),
             (json!({"webhook": {"url": url}, "clusters": [], "account": false}), "clusters"),
         ] {
-            assert_eq!(read(request).unwrap_err().errors[0]["field"], field);
+            assert_eq!(read(request).unwrap_err().errors[0].field, field);
         }
     }
 }
