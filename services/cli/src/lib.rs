@@ -13,6 +13,7 @@ mod cloud_init;
 mod commands;
 mod error;
 mod files;
+mod json;
 mod kubeconfig;
 mod local_peer;
 mod messages;

@@ -52,7 +52,7 @@ pub fn result(output: Output, value: &impl Serialize, message: &str) {
     let value = &json!(value);
     match output {
         Output::Table | Output::Wide => print_text(&format!("{}\n", printable_lines(message.trim_end()))),
-        Output::Json => print(value),
+        Output::Json => print_text(&format!("{}\n", json(value))),
         Output::Yaml => print_text(&wheelhouse_client::yaml::for_users(value)),
         Output::Name => {
             let name = [&value["name"], &value["metadata"]["name"], &value["id"], &value["version"]].into_iter().find_map(Value::as_str);
@@ -106,11 +106,6 @@ pub fn cell(text: &str, limit: usize) -> String {
         length if length > limit => printable(text).chars().take(limit - 1).chain(['…']).collect(),
         _ => printable(text),
     }
-}
-
-/// Pretty JSON.
-pub fn print(value: &Value) {
-    print_text(&format!("{}\n", json(value)));
 }
 
 /// Pretty JSON in which every character that could control a terminal is escaped.
@@ -171,11 +166,6 @@ pub fn text(item: &Value, field: &str) -> String {
 }
 
 /// How long ago an RFC 3339 time was, as kubectl says it.
-pub fn age(item: &Value, field: &str) -> String {
-    since(item[field].as_str())
-}
-
-/// [`age`] of a typed field.
 pub fn since(time: Option<&str>) -> String {
     let Some(at) = time.and_then(|text| text.parse::<jiff::Timestamp>().ok()) else { return "-".to_owned() };
     let seconds = jiff::Timestamp::now().as_second().saturating_sub(at.as_second()).max(0);

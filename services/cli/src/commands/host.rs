@@ -14,7 +14,7 @@ use wheelhouse_kinds::fleet::annotations::EVACUATE;
 
 use crate::args::{Host, Output};
 use crate::error::CliError;
-use crate::output::{self, Progress, age};
+use crate::output::{self, Progress, since};
 use crate::retry;
 use crate::system::System;
 
@@ -73,7 +73,7 @@ async fn list(client: &Client, output: Output) -> Result<(), CliError> {
         }),
         ("REPLICAS", |h| h["status"]["replicas"].as_i64().unwrap_or(0).to_string()),
         ("LEADERS", |h| h["status"]["leaders"].as_i64().unwrap_or(0).to_string()),
-        ("AGE", |h| age(&h["metadata"], "creationTimestamp")),
+        ("AGE", |h| since(h["metadata"]["creationTimestamp"].as_str())),
     ];
     output::list(output, &items, &[&columns[..], &capacity::COLUMNS[..]].concat(), "There are no hosts.");
     if output.is_table() && !items.is_empty() {

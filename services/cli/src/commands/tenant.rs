@@ -12,7 +12,7 @@ use wheelhouse_tenant_api::draw::Draw;
 use super::host::refused;
 use crate::args::Output;
 use crate::error::CliError;
-use crate::output::{self, age, text};
+use crate::output::{self, since, text};
 use crate::system::System;
 
 #[derive(Debug, clap::Subcommand)]
@@ -63,7 +63,7 @@ const COLUMNS: [output::Column; 7] = [
     ("ID", |tenant| text(&tenant["metadata"], "name")),
     ("NAME", |tenant| text(&tenant["spec"], "displayName")),
     ("EMAIL", |tenant| text(&tenant["spec"], "email")),
-    ("AGE", |tenant| age(&tenant["metadata"], "creationTimestamp")),
+    ("AGE", |tenant| since(tenant["metadata"]["creationTimestamp"].as_str())),
     ("CLUSTERS", |tenant| format!("{}/{}", tenant["status"]["clusters"].as_i64().unwrap_or(0), quota(tenant).clusters)),
     ("NODE QUOTA", |tenant| quota(tenant).nodes.to_string()),
     ("STATE", |tenant| state(tenant).to_owned()),

@@ -111,8 +111,7 @@ async fn start(layout: &Layout, children: &mut Children) -> Result<(), CliError>
 
 /// All programs here have one release, so there is no rolling upgrade to wait for.
 async fn raise_level(layout: &Layout) -> Result<(), CliError> {
-    let system = wheelhouse_client::kubeconfig::client_of_file(&layout.operator_kubeconfig()).map_err(|error| CliError::Failed(error.to_string()))?;
-    if let Err(error) = super::level::raise_unless_held(&system).await {
+    if let Err(error) = super::level::raise_unless_held(&layout.system()?).await {
         output::warn(&error.to_string());
     }
     Ok(())

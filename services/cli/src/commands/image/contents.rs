@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use super::members::Members;
 use super::reference;
+use crate::json::{elements, text};
 
 const DOCKER_TABLE: &str = "manifest.json";
 const OCI_TABLE: &str = "index.json";
@@ -163,12 +164,4 @@ fn blob_path(descriptor: &Value) -> String {
 /// Empty for Windows and for an attestation.
 fn ids_of(config: &Value, digest: String) -> Ids {
     (config["os"] == "linux").then(|| (text(&config["architecture"]).to_owned(), digest)).into_iter().collect()
-}
-
-fn elements(array: &Value) -> std::slice::Iter<'_, Value> {
-    array.as_array().map(Vec::as_slice).unwrap_or_default().iter()
-}
-
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
 }

@@ -14,6 +14,7 @@ use wheelhouse_tenant_client::Api;
 use super::Row;
 use crate::commands::token;
 use crate::error::CliError;
+use crate::json::{elements, text};
 use crate::retry;
 
 /// The nodes share the caller's link, so more at once would finish no sooner.
@@ -55,14 +56,12 @@ impl<'a> Cluster<'a> {
     /// The nodes with these names, or all.
     pub async fn nodes(&self, names: &[String]) -> Result<Vec<Node>, CliError> {
         let list = self.request(Method::GET, "/api/v1/nodes", Bytes::new(), CALL_TIMEOUT, RETRY_TIMEOUT).await?;
-        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         let node = |item: &Value| Node {
-            name: text(&item["metadata"]["name"]),
-            architecture: text(&item["status"]["nodeInfo"]["architecture"]),
-            is_ready: item["status"]["conditions"].as_array().into_iter().flatten().any(|one| one["type"] == "Ready" && one["status"] == "True"),
+            name: text(&item["metadata"]["name"]).to_owned(),
+            architecture: text(&item["status"]["nodeInfo"]["architecture"]).to_owned(),
+            is_ready: elements(&item["status"]["conditions"]).any(|one| one["type"] == "Ready" && one["status"] == "True"),
         };
-        let nodes: Vec<Node> =
-            list["items"].as_array().into_iter().flatten().map(node).filter(|node| names.is_empty() || names.contains(&node.name)).collect();
+        let nodes: Vec<Node> = elements(&list["items"]).map(node).filter(|node| names.is_empty() || names.contains(&node.name)).collect();
         match names.iter().find(|name| nodes.iter().all(|node| node.name != **name)) {
             Some(name) => Err(CliError::Refused { code: 404, detail: format!("cluster {} has no node {name:?}", self.name) }),
             None => Ok(nodes),
@@ -71,10 +70,14 @@ impl<'a> Cluster<'a> {
 
     pub async fn loaded(&self, node: &Node) -> Result<Vec<Row>, CliError> {
         let list = self.call(node, Method::GET, "", Bytes::new(), CALL_TIMEOUT).await?;
-        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let row =
-            |item: &Value| Row { node: node.name.clone(), name: text(&item["name"]), id: text(&item["id"]), size: item["size"].as_u64(), result: "" };
-        let mut rows: Vec<Row> = list["items"].as_array().into_iter().flatten().map(row).collect();
+        let row = |item: &Value| Row {
+            node: node.name.clone(),
+            name: text(&item["name"]).to_owned(),
+            id: text(&item["id"]).to_owned(),
+            size: item["size"].as_u64(),
+            result: "",
+        };
+        let mut rows: Vec<Row> = elements(&list["items"]).map(row).collect();
         rows.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(rows)
     }

@@ -21,6 +21,7 @@ use salsa20::cipher::{KeyIvInit, StreamCipher};
 use serde_json::Value;
 
 use crate::error::CliError;
+use crate::json::elements;
 
 const PREFIX: &[u8] = b"k8s:enc:";
 
@@ -57,8 +58,8 @@ impl Decryptor {
             return Err("the file is not an EncryptionConfiguration; pass the file of kube-apiserver's --encryption-provider-config".to_owned());
         }
         let mut keys = Vec::new();
-        for entry in items(&config["resources"]).flat_map(|resource| items(&resource["providers"])) {
-            for (provider, key) in PROVIDERS.iter().flat_map(|(provider, _)| items(&entry[provider]["keys"]).map(move |key| (*provider, key))) {
+        for entry in elements(&config["resources"]).flat_map(|resource| elements(&resource["providers"])) {
+            for (provider, key) in PROVIDERS.iter().flat_map(|(provider, _)| elements(&entry[provider]["keys"]).map(move |key| (*provider, key))) {
                 let name = key["name"].as_str().map_or_else(|| key["name"].to_string(), str::to_owned);
                 let secret = key["secret"].as_str().and_then(|secret| STANDARD.decode(secret.trim()).ok());
                 let secret = secret.ok_or_else(|| format!("the secret of {provider} key {name:?} is not base64"))?;
@@ -88,10 +89,6 @@ impl<'a> Encrypted<'a> {
         let plain = named.find_map(|key| cipher(&key.secret, etcd_key, self.data).filter(|plain| is_plausible(plain)));
         plain.ok_or_else(|| failure("the key of that name in --encryption-config does not decrypt it"))
     }
-}
-
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
 }
 
 fn aes_cbc(secret: &[u8], _: &str, data: &[u8]) -> Option<Vec<u8>> {

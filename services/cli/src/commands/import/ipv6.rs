@@ -7,19 +7,19 @@ use wheelhouse_kinds::fleet::cluster::settings::{Ipv6Cidrs, SettingType};
 /// The smallest pod range that a cluster can have, and the usual one of kubeadm and k3s.
 const GUESSED_PREFIX: u8 = 56;
 
-/// The CIDRs in a list, or in a string with commas.
-fn listed(value: &Value) -> impl Iterator<Item = IpNet> {
+/// The entries of a list, or of a string with commas.
+pub fn items(value: &Value) -> impl Iterator<Item = &str> {
     let items = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
-    items.iter().filter_map(Value::as_str).flat_map(|item| item.split(',')).filter_map(|item| cidr::parse(item.trim()))
+    items.iter().filter_map(Value::as_str).flat_map(|item| item.split(',')).map(str::trim)
 }
 
 /// `services` and `pods` are the places that may list the ranges, and `nodes` has each Node's pod CIDRs. The error says why a dual-stack source's
 /// ranges cannot be kept.
 pub fn find(services: &[&Value], pods: &[&Value], nodes: impl Iterator<Item = Value>) -> Result<Ipv6Cidrs, String> {
-    let is_ipv6 = |range: &IpNet| range.addr().is_ipv6();
-    let first = |places: &[&Value]| places.iter().flat_map(|place| listed(place)).find(is_ipv6);
+    let ipv6_in = |list: &Value| items(list).filter_map(cidr::parse).find(|range| range.addr().is_ipv6());
+    let first = |places: &[&Value]| places.iter().copied().find_map(ipv6_in);
     let Some(services) = first(services) else { return Ok(Ipv6Cidrs(None)) };
-    let pods = first(pods).or_else(|| around(nodes.filter_map(|cidrs| listed(&cidrs).find(is_ipv6))));
+    let pods = first(pods).or_else(|| around(nodes.filter_map(|cidrs| ipv6_in(&cidrs))));
     let pods = pods.ok_or("the snapshot does not show the IPv6 range of pods")?;
     Ipv6Cidrs::parse(&format!("{pods},{services}")).map_err(|expected| format!("{pods},{services} must be {expected}"))
 }

@@ -1,6 +1,5 @@
 //! Recovers the old control plane's flags from the cluster's objects.
 
-use std::fmt;
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::str::FromStr;
 
@@ -10,7 +9,7 @@ use wheelhouse_kinds::fleet::cluster::DEFAULT_POD_CIDR;
 use wheelhouse_kinds::fleet::cluster::settings::{Ipv6Cidrs, SettingType};
 use wheelhouse_tenant_types::Network;
 
-use super::ipv6;
+use super::ipv6::{self, items};
 use super::source::Source;
 use crate::error::CliError;
 
@@ -22,11 +21,11 @@ const DNS_OFFSET: u32 = 10;
 #[derive(Debug, Default, clap::Args)]
 pub struct Overrides {
     /// IPv4 range of Service addresses. Defaults to the snapshot's.
-    #[arg(long, value_name = "CIDR")]
-    service_cidr: Option<Cidr>,
+    #[arg(long, value_name = "CIDR", value_parser = range)]
+    service_cidr: Option<Ipv4Net>,
     /// IPv4 range of pod addresses. Defaults to the snapshot's.
-    #[arg(long, value_name = "CIDR")]
-    pod_cidr: Option<Cidr>,
+    #[arg(long, value_name = "CIDR", value_parser = range)]
+    pod_cidr: Option<Ipv4Net>,
     /// IPv6 ranges of a dual-stack cluster. Defaults to the snapshot's.
     #[arg(long, value_name = "PODS,SERVICES", value_parser = |text: &str| Ipv6Cidrs::parse(text).map_err(|expected| format!("expected {expected}")))]
     ipv6_cidrs: Option<Ipv6Cidrs>,
@@ -65,18 +64,18 @@ impl Overrides {
         let addresses = source.objects("services/specs/").filter_map(|service| first(&service["spec"]["clusterIP"]));
         let services = self
             .service_cidr
-            .or_else(|| service_lists.into_iter().find_map(first))
-            .or_else(|| Cidr::around(addresses).filter(|guess| Some(guess.address(1)) == api_address))
+            .or_else(|| service_lists.into_iter().find_map(first_range))
+            .or_else(|| around(addresses).filter(|guess| Some(nth_address(*guess, 1)) == api_address))
             .ok_or_else(|| CliError::Usage("the snapshot does not show an IPv4 range of Service addresses; pass --service-cidr".to_owned()))?;
-        if let Some(address) = api_address.filter(|address| *address != services.address(1)) {
+        if let Some(address) = api_address.filter(|address| *address != nth_address(services, 1)) {
             return Err(CliError::Usage(format!(
                 "the Service kubernetes has {address}, which is not the first address of {services}; correct --service-cidr"
             )));
         }
 
-        let node_ranges = source.objects("minions/").filter_map(|node| first::<Cidr>(&node["spec"]["podCIDR"]));
-        let pods = self.pod_cidr.or_else(|| first(&wheelhouse["podCIDRs"])).or_else(|| first(&networking["podSubnet"]));
-        let pods = pods.or_else(|| Cidr::around(node_ranges.map(|range| range.address(0))));
+        let node_ranges = source.objects("minions/").filter_map(|node| first_range(&node["spec"]["podCIDR"]));
+        let pods = self.pod_cidr.or_else(|| first_range(&wheelhouse["podCIDRs"])).or_else(|| first_range(&networking["podSubnet"]));
+        let pods = pods.or_else(|| around(node_ranges.map(|range| range.addr())));
         let listed = wheelhouse["allPodCIDRs"].as_str().filter(|_| self.pod_cidr.is_none()).unwrap_or_default();
         let additional_pod_cidrs = listed.split(',').skip(1).filter(|range| !range.contains(':')).map(str::to_owned).collect();
         let nodes = source.objects("minions/").map(|mut node| node["spec"]["podCIDRs"].take());
@@ -87,7 +86,7 @@ impl Overrides {
         let network = Network {
             service_cidr: services.to_string(),
             pod_cidr: pods.map_or_else(|| DEFAULT_POD_CIDR.to_owned(), |pods| pods.to_string()),
-            dns: dns.unwrap_or(services.address(DNS_OFFSET)).to_string(),
+            dns: dns.unwrap_or(nth_address(services, DNS_OFFSET)).to_string(),
         };
         let issuer = self.issuer.or_else(|| api_server_flag(source, "--service-account-issuer=").as_str().map(str::to_owned));
         let domain = networking["dnsDomain"].as_str().unwrap_or("cluster.local");
@@ -120,42 +119,27 @@ fn api_server_flag(source: &Source, flag: &str) -> Value {
 
 /// The first item that parses, of a list or of a string with commas. A dual-stack cluster has an IPv6 item too.
 fn first<T: FromStr>(value: &Value) -> Option<T> {
-    let items = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
-    items.iter().filter_map(Value::as_str).flat_map(|item| item.split(',')).find_map(|item| item.trim().parse().ok())
+    items(value).find_map(|item| item.parse().ok())
 }
 
-#[derive(Clone, Copy, Debug)]
-struct Cidr(Ipv4Net);
-
-impl Cidr {
-    fn new(address: Ipv4Addr, prefix: u8) -> Option<Self> {
-        Ipv4Net::new(address, prefix).ok().map(|range| Self(range.trunc()))
-    }
-
-    /// The smallest range that has all addresses and is no smaller than [`GUESSED_PREFIX`].
-    fn around(mut addresses: impl Iterator<Item = Ipv4Addr>) -> Option<Self> {
-        let first = addresses.next()?;
-        let common_bits = addresses.map(|address| (address.to_bits() ^ first.to_bits()).leading_zeros() as u8);
-        Self::new(first, common_bits.fold(GUESSED_PREFIX, u8::min))
-    }
-
-    fn address(self, offset: u32) -> Ipv4Addr {
-        self.0.addr().to_bits().wrapping_add(offset).into()
-    }
+fn first_range(value: &Value) -> Option<Ipv4Net> {
+    items(value).find_map(|item| range(item).ok())
 }
 
-impl FromStr for Cidr {
-    type Err = &'static str;
-
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        cidr::split(text).and_then(|(address, prefix)| Self::new(address, prefix)).ok_or("expected an IPv4 range such as 10.96.0.0/12")
-    }
+fn range(text: &str) -> Result<Ipv4Net, &'static str> {
+    let range = cidr::split(text).and_then(|(address, prefix)| Ipv4Net::new(address, prefix).ok());
+    range.map(|range| range.trunc()).ok_or("expected an IPv4 range such as 10.96.0.0/12")
 }
 
-impl fmt::Display for Cidr {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.0)
-    }
+/// The smallest range that has all of these and is no smaller than [`GUESSED_PREFIX`].
+fn around(mut addresses: impl Iterator<Item = Ipv4Addr>) -> Option<Ipv4Net> {
+    let first = addresses.next()?;
+    let common_bits = addresses.map(|address| (address.to_bits() ^ first.to_bits()).leading_zeros() as u8);
+    Some(Ipv4Net::new(first, common_bits.fold(GUESSED_PREFIX, u8::min)).ok()?.trunc())
+}
+
+fn nth_address(range: Ipv4Net, offset: u32) -> Ipv4Addr {
+    range.addr().to_bits().wrapping_add(offset).into()
 }
 
 #[cfg(test)]

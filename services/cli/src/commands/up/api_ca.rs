@@ -9,7 +9,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
-use wheelhouse_client::{Client, PatchKind, kubeconfig};
+use wheelhouse_client::{Client, PatchKind};
 
 use super::layout::Layout;
 use super::{LOOK, START_LIMIT};
@@ -33,7 +33,7 @@ pub async fn save(layout: &Layout) -> Result<(), CliError> {
         let path = layout.path("api").join(name);
         secret["stringData"][name] = std::fs::read_to_string(&path).map_err(|error| CliError::file(&path, error))?.into();
     }
-    let system = system(layout)?;
+    let system = layout.system()?;
     let secrets = system.api("", "v1", "secrets", NAMESPACE);
     loop {
         let attempt = async {
@@ -56,7 +56,7 @@ pub async fn recover(layout: &Layout) -> Result<(), CliError> {
     if FILES.iter().all(|name| folder.join(name).exists()) {
         return Ok(());
     }
-    let Some(secret) = fetch(&system(layout)?).await? else {
+    let Some(secret) = fetch(&layout.system()?).await? else {
         eprintln!("warning: the backups do not have the tenant API's CA; give the new {} to its clients", folder.join("ca.crt").display());
         return Ok(());
     };
@@ -78,8 +78,4 @@ async fn fetch(system: &Client) -> Result<Option<Value>, CliError> {
     };
     let found = retry::within(START_LIMIT, LOOK, find, |_| true).await;
     found.map_err(|cause| CliError::Failed(format!("failed to read the tenant API's CA from the recovered service: {cause}")))
-}
-
-fn system(layout: &Layout) -> Result<Client, CliError> {
-    kubeconfig::client_of_file(&layout.operator_kubeconfig()).map_err(|error| CliError::Failed(error.to_string()))
 }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use clap::ValueEnum;
 use tokio::process::Command;
 use wheelhouse_base::{Clock, SystemClock};
+use wheelhouse_client::{Client, kubeconfig};
 use wheelhouse_pki::{AltName, Authority, Leaf, Subject, Usage, Validity};
 use wheelhouse_runtime::egress::Filter;
 use wheelhouse_tenant_api::config::kubeconfig_server::ServerStyle;
@@ -94,6 +95,11 @@ impl Layout {
     /// The original of [`Self::system_kubeconfig`], which the first host renews.
     pub fn operator_kubeconfig(&self) -> PathBuf {
         self.path("host-a/credentials/operator.kubeconfig")
+    }
+
+    /// Connects to the system cluster as its operator.
+    pub fn system(&self) -> Result<Client, CliError> {
+        kubeconfig::client_of_file(&self.operator_kubeconfig()).map_err(|error| CliError::Failed(error.to_string()))
     }
 
     pub fn system_kubeconfig(&self) -> PathBuf {

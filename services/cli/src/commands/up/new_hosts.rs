@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use serde_json::Value;
-use wheelhouse_client::kubeconfig;
 
 use super::LOOK;
 use super::layout::Layout;
@@ -16,7 +15,7 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 /// The service works without a host that stays away, so that is only a warning.
 pub async fn wait(layout: &Layout, names: &[String]) -> Result<(), CliError> {
     for name in names {
-        let system = kubeconfig::client_of_file(&layout.operator_kubeconfig()).map_err(|error| CliError::Failed(error.to_string()))?;
+        let system = layout.system()?;
         let hosts = system.api("fleet.wheelhouse.dev", "v1", "hosts", "");
         let registered = retry::within(Duration::MAX, LOOK, || hosts.get::<Value>(name), |_| true);
         if tokio::time::timeout(TIMEOUT, registered).await.is_err() {

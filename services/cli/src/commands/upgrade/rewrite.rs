@@ -12,6 +12,8 @@ use serde_json::Value;
 use wheelhouse_client::{Client, ClientError};
 use wheelhouse_meta::uri::escape;
 
+use crate::json::{elements, text};
+
 /// Objects per request, as in kubectl.
 const PAGE_SIZE: u32 = 500;
 /// Dry runs in flight. More would only queue for the cluster's seats.
@@ -160,14 +162,6 @@ fn differences(path: &str, before: &Value, after: &Value, found: &mut Vec<String
         }
         _ => found.push(path.trim_start_matches('.').to_owned()),
     }
-}
-
-fn elements(array: &Value) -> std::slice::Iter<'_, Value> {
-    array.as_array().map(Vec::as_slice).unwrap_or_default().iter()
-}
-
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
 }
 
 impl Pass {
