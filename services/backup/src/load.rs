@@ -17,15 +17,11 @@ const LEASE_SECONDS: i64 = 3600;
 
 /// Writes for one leadership.
 pub struct Loader<'a> {
-    pub(crate) store: &'a dyn Store,
-    pub(crate) fence: Fence,
+    pub store: &'a dyn Store,
+    pub fence: Fence,
 }
 
-impl<'a> Loader<'a> {
-    pub fn new(store: &'a dyn Store, fence: Fence) -> Self {
-        Self { store, fence }
-    }
-
+impl Loader<'_> {
     /// Returns whether the store already held `wanted`. After an error, call it again.
     pub(crate) async fn load(&self, wanted: &Records, present: &Snapshot) -> Result<bool, CommitError> {
         let obsolete = present.range(b"", None).filter(|record| !is_untouched(&record.key) && !wanted.contains_key(&record.key));

@@ -29,8 +29,8 @@ pub struct Service {
     pub system: Client,
     pub operator_key: SharedKey,
     pub data_dir: PathBuf,
-    pub(crate) base_domain: String,
-    pub(crate) endpoint: String,
+    pub base_domain: String,
+    pub endpoint: String,
 }
 
 /// One running replica of a cluster.
@@ -94,18 +94,6 @@ pub trait Hooks: Send + Sync {
 }
 
 impl Service {
-    pub fn new(
-        backups: Option<Backups>,
-        clock: Arc<dyn Clock>,
-        system: Client,
-        operator_key: SharedKey,
-        data_dir: PathBuf,
-        base_domain: String,
-        endpoint: String,
-    ) -> Arc<Self> {
-        Arc::new(Self { backups, clock, system, operator_key, data_dir, base_domain, endpoint })
-    }
-
     pub(crate) fn timers(&self) -> Timers {
         self.backups.as_ref().map(Backups::timers).unwrap_or_default()
     }

@@ -20,6 +20,7 @@ use wheelhouse_mvcc::{KeyValue, Snapshot};
 use wheelhouse_objects::resource::ROOT;
 use wheelhouse_objects::stored;
 
+pub use self::volumes::fill_claims;
 use crate::keys;
 
 #[derive(Clone, Debug, PartialEq)]
@@ -73,11 +74,6 @@ pub fn clone(past: &Snapshot) -> Records {
     let of_objects = ledger::key_of_object(ROOT.as_bytes());
     let creators = copied(past).filter(|record| record.key.starts_with(&of_objects)).map(|record| (record.key.clone(), Record::of(record)));
     entries.map(|entry| (entry.record.key.clone(), entry.detached())).chain(creators).collect()
-}
-
-/// Lets the claims of a [`clone`] start with the files of the copies that they had in `past`.
-pub fn fill_claims(clone: &mut Records, past: &Snapshot) {
-    volumes::fill_from_copies(clone, past);
 }
 
 pub fn recovery(past: &Snapshot) -> Records {

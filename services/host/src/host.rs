@@ -54,6 +54,7 @@ use self::memory::Memory;
 use self::restarts::Restarts;
 use crate::accounts::Accounts;
 use crate::clients::Serving;
+use crate::config::Run;
 use crate::directory::inventory::{Inventory, QUARANTINE};
 use crate::directory::{Directory, DirectoryError, HostFile, HostKeys, ReplicaFile};
 use crate::membership_checks::claim::{History, claim};
@@ -63,6 +64,7 @@ use crate::plan::{Action, Assigned, Place, Stored, plan};
 use crate::registration::Vitals;
 use crate::replica::{Replica, ReplicaError};
 use crate::routes::Routes;
+use crate::system::SystemTransport;
 
 /// Replicas that are started or stopped at the same time; each is disk reads and a few keys' worth of CPU.
 const AT_ONCE: usize = 16;
@@ -170,26 +172,16 @@ impl Entry {
     }
 }
 
-/// What a host is made of.
+/// What a host is made of, besides its flags.
 pub struct HostParts {
     pub directory: Directory,
     pub file: HostFile,
     pub keys: HostKeys,
     pub groups: Arc<GroupManager>,
-    pub routes: Routes,
     /// The way to other hosts' tunnels.
     pub node_peers: PeerDialer,
-    pub system: Client,
     pub controllers: Selection,
-    pub scheduler: bool,
-    pub patience: Patience,
-    pub node_grace: Duration,
-    pub header_timeout: Duration,
-    pub agents: Arc<crate::agents::Agents>,
-    pub certificate_life: Duration,
     pub metrics: Metrics,
-    pub background: Tasks,
-    pub memory: Memory,
     pub backups: Option<Backups>,
 }
 
@@ -211,44 +203,28 @@ pub(crate) enum ActionError {
 
 impl Host {
     /// `egress` has the operator's rules for tenants' URLs.
-    pub fn new(parts: HostParts, egress: Egress) -> Arc<Self> {
-        let HostParts {
-            directory,
-            file,
-            keys,
-            groups,
-            routes,
-            node_peers,
-            system,
-            controllers,
-            scheduler,
-            patience,
-            node_grace,
-            header_timeout,
-            agents,
-            certificate_life,
-            metrics,
-            background,
-            memory,
-            backups,
-        } = parts;
+    pub fn new(flags: &Run, parts: HostParts, egress: Egress) -> Arc<Self> {
+        let HostParts { directory, file, keys, groups, node_peers, controllers, metrics, backups } = parts;
+        let (routes, background) = (node_peers.routes.clone(), Tasks::new("background"));
+        let system = Client::new(SystemTransport::new(directory.clone(), routes.clone(), file.base_domain.clone())).user_agent("wheelhouse-host");
         let calls = PeerCalls::new(file.name.clone(), &node_peers);
         let accounts = Arc::new(Accounts::load(directory.clone(), egress.clone()));
-        let service = Service::new(
-            backups.clone(),
-            Arc::new(SystemClock),
-            system.clone(),
-            keys.operator.clone(),
-            directory.root().to_owned(),
-            file.base_domain.clone(),
-            file.endpoint.clone(),
-        );
+        let service = Arc::new(Service {
+            backups: backups.clone(),
+            clock: Arc::new(SystemClock),
+            system: system.clone(),
+            operator_key: keys.operator.clone(),
+            data_dir: directory.root().to_owned(),
+            base_domain: file.base_domain.clone(),
+            endpoint: file.endpoint.clone(),
+        });
         let spare_bytes = audit::spare_bytes(Arc::clone(groups.disk()));
         Arc::new(Self {
             audit: HostAudit::new(Arc::clone(&service), calls.clone(), accounts.clone(), egress.clone(), background.clone(), spare_bytes),
             calls,
             accounts,
             service,
+            memory: Memory::new(flags.memory_limit_mib.map_or_else(memory::measure::limit, |mib| mib << 20), directory.clone()),
             directory,
             file,
             keys,
@@ -258,16 +234,15 @@ impl Host {
             node_peers,
             system,
             controllers,
-            scheduler,
-            patience,
-            node_grace,
-            header_timeout,
-            agents,
-            certificate_life,
+            scheduler: !flags.no_scheduler,
+            patience: flags.patience(),
+            node_grace: Duration::from_secs(flags.node_grace_seconds),
+            header_timeout: Duration::from_secs(flags.header_timeout_seconds),
+            agents: crate::agents::Agents::new(flags.agents.clone()),
+            certificate_life: flags.certificate_life(),
             metrics,
             vitals: watch::Sender::new(Vitals::default()),
             background,
-            memory,
             backups,
             lanes: Arc::new(Lanes::beside_current_runtime()),
             tenant: Profiled::new(Registry::of(Profile::Tenant, Minor::UNRECORDED), &egress),
@@ -634,11 +609,7 @@ impl Host {
             self.replicas.lock().insert(name.to_owned(), entry);
             return Ok(());
         }
-        let started = async {
-            Replica::start_with(self, file.spec.clone(), file.settings.clone(), file.bundle(&self.keys).map_err(ReplicaError::Keys)?, file.opened)
-                .await
-        };
-        let entry = match started.await {
+        let entry = match Replica::start(self, file).await {
             Ok(replica) => Entry::Running(replica),
             Err(ReplicaError::Store(StartError::Lost(why))) => {
                 tracing::error!(replica = name, %why, "replica lost its data and must be replaced");

@@ -48,7 +48,4 @@ pub mod system;
 pub mod token;
 pub mod transport;
 
-pub use directory::inventory;
 pub use host::memory;
-pub use membership_checks::witness;
-pub use plan::assignments;

@@ -31,6 +31,8 @@ use wheelhouse_runtime::tls::{self, CertificateSlot, TlsError};
 use wheelhouse_runtime::{Tasks, boxed};
 
 use crate::clients::Serving;
+use crate::directory::KeptHosts;
+use crate::host::Host;
 use crate::identity::Peer;
 use crate::join::{self, Registrar};
 use crate::membership_checks::witness;
@@ -52,8 +54,8 @@ pub struct PeersPort {
     pub registrar: Registrar,
     pub serving: Serving,
     pub calls: Arc<PeerCalls>,
-    /// Told of a host that has joined.
-    pub joined: Box<dyn Fn(wheelhouse_base::routes::KnownHost) + Send + Sync>,
+    /// Saves a host that has joined before it has its answer: from then on it may be one of a quorum that this host must find again after a restart.
+    kept: Arc<KeptHosts>,
     /// With and without the system API: a host that does not serve it refuses the protocol, so that a client tries the next.
     with_api: Arc<ServerConfig>,
     without_api: Arc<ServerConfig>,
@@ -61,19 +63,18 @@ pub struct PeersPort {
 
 impl PeersPort {
     pub fn new(
+        host: &Host,
         transport: Arc<MtlsTransport>,
-        routes: Routes,
         registrar: Registrar,
-        serving: Serving,
-        calls: Arc<PeerCalls>,
         certificate: CertificateSlot,
-        joined: Box<dyn Fn(wheelhouse_base::routes::KnownHost) + Send + Sync>,
+        kept: Arc<KeptHosts>,
     ) -> Result<Self, TlsError> {
         let authority = registrar.authority.certificate_pem();
         let base = [transport::ALPN, routes::ALPN, REFUSED_ROUTES, node_peers::ALPN, join::ALPN, witness::ALPN, peer_calls::ALPN];
         let without_api = tls::joining_server_config(certificate.clone(), &authority, &base)?;
         let with_api = tls::joining_server_config(certificate, &authority, &[base.as_slice(), &[H2]].concat())?;
-        Ok(Self { transport, routes, registrar, serving, calls, joined, with_api, without_api })
+        let (routes, serving, calls) = (host.routes.clone(), host.serving.clone(), Arc::clone(&host.calls));
+        Ok(Self { transport, routes, registrar, serving, calls, kept, with_api, without_api })
     }
 
     /// Accepts until stopped. Handshakes and Raft connections run on the runtime of `tasks`, all other protocols on the caller's.
@@ -126,7 +127,7 @@ impl PeersPort {
             }
             (node_peers::ALPN, Peer::Host(_)) => node_peers::serve(stream, &self.serving).await,
             (peer_calls::ALPN, Peer::Host(host)) => Arc::clone(&self.calls).accept(host, stream).await,
-            (join::ALPN, _) => self.registrar.serve(stream, self.routes.hosts(), |host| (self.joined)(host)).await,
+            (join::ALPN, _) => self.registrar.serve(stream, self.routes.hosts(), |host| self.kept.keep(&self.routes.learn(host))).await,
             (H2, Peer::Host(_)) => {
                 let Some(system) = system else { return Ok(()) };
                 let certificates = session.peer_certificates().unwrap_or_default().iter().map(|c| c.as_ref().to_vec()).collect();

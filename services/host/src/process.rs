@@ -31,9 +31,8 @@ use self::consensus_runtime::ConsensusRuntime;
 use crate::config::Run;
 use crate::directory::{Directory, KeptHosts};
 use crate::host::disk_health::{self, DiskState};
-use crate::host::memory::{self, Memory};
 use crate::host::renewal::Renewal;
-use crate::host::{Host, HostParts, clock, old_requests, transfers};
+use crate::host::{Host, HostParts, clock, memory, old_requests, transfers};
 use crate::identity;
 use crate::join::Registrar;
 use crate::membership_checks::witness::{self, Links, Witness};
@@ -44,7 +43,6 @@ use crate::registration::Registration;
 use crate::replica::unload;
 use crate::routes::{self, Routes};
 use crate::service_settings::Follower;
-use crate::system::SystemTransport;
 use crate::transport::{self, Frames, MtlsTransport};
 use crate::{clients, report};
 
@@ -116,47 +114,18 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     };
     let limits = Limits { park_after: flags.park_after(), awaits_history_holder: true, ..Limits::default() };
     let groups = consensus.enter(|| GroupManager::with_limits(parts, limits));
-    let system = Client::new(SystemTransport::new(directory.clone(), routes.clone(), file.base_domain.clone())).user_agent("wheelhouse-host");
-    let parts = HostParts {
-        directory: directory.clone(),
-        file: file.clone(),
-        keys: keys.clone(),
-        groups: Arc::clone(&groups),
-        routes: routes.clone(),
-        node_peers: PeerDialer { routes: routes.clone(), base_domain: file.base_domain.clone(), tls: node_tls },
-        system: system.clone(),
-        controllers: selection(&flags.controllers)?,
-        scheduler: !flags.no_scheduler,
-        patience: flags.patience(),
-        node_grace: Duration::from_secs(flags.node_grace_seconds),
-        header_timeout: Duration::from_secs(flags.header_timeout_seconds),
-        agents: crate::agents::Agents::new(flags.agents.clone()),
-        certificate_life: flags.certificate_life(),
-        metrics: metrics.clone(),
-        background: Tasks::new("background"),
-        memory: Memory::new(flags.memory_limit_mib.map_or_else(memory::measure::limit, |mib| mib << 20), directory.clone()),
-        backups,
-    };
-    let host = Host::new(parts, egress);
+    let node_peers = PeerDialer { routes, base_domain: file.base_domain.clone(), tls: node_tls };
+    let controllers = selection(&flags.controllers)?;
+    let host = Host::new(flags, HostParts { directory, file, keys, groups, node_peers, controllers, metrics, backups }, egress);
+    let Host { directory, file, keys, groups, system, metrics, .. } = &*host;
     // However this function returns, the lanes close before the consensus runtime and the caller's runtime end.
     let _open_lanes = host.lanes.close_on_drop();
     crate::replica::metrics::serve(&host);
 
     host.serve_audit_calls();
     let registrar = Registrar { authority, operator_key: keys.operator.clone(), host: file.clone(), directory: directory.clone() };
-    let (learned, kept) = (routes.clone(), Arc::new(KeptHosts::new(directory.clone())));
-    let keeping = Arc::clone(&kept);
-    // On disk before the new host has its answer: from then on it may be one of a quorum that this host must find again after a restart.
-    let joined = Box::new(move |known: KnownHost| keeping.keep(&learned.learn(known)));
-    let port = PeersPort::new(
-        Arc::clone(&transport),
-        routes.clone(),
-        registrar,
-        host.serving.clone(),
-        Arc::clone(&host.calls),
-        certificate.clone(),
-        joined,
-    )?;
+    let kept = Arc::new(KeptHosts::new(directory.clone()));
+    let port = PeersPort::new(&host, transport, registrar, certificate.clone(), Arc::clone(&kept))?;
     let peers_listener = consensus.enter(|| TcpListener::from_std(peers_listener.into_std()?)).context("failed to register the peers port")?;
     Arc::new(port).serve(&consensus_tasks, peers_listener);
     clients::serve(&tasks, clients_listener, host.serving.clone(), file.base_domain.clone());
@@ -164,7 +133,7 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
 
     let mut links = Links::default();
     witness.round(&mut links, &host.vitals).await;
-    let check_disk = || witness.objector().map_or(Ok(()), |objector| Err(crate::membership_checks::disk::condemn(&directory, &objector)));
+    let check_disk = || witness.objector().map_or(Ok(()), |objector| Err(crate::membership_checks::disk::condemn(directory, &objector)));
     check_disk()?;
     tasks.spawn("witness", Arc::clone(&witness).run(links, host.vitals.clone(), tasks.stop_signal()));
 
@@ -207,14 +176,7 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     }
     // The heartbeat goes on while the host drains, and says so.
     let heartbeat = Tasks::new("heartbeat");
-    let registration = Registration {
-        owner: Arc::clone(&host),
-        client: system,
-        host: file.clone(),
-        incarnation,
-        vitals: host.vitals.subscribe(),
-        heartbeat: flags.patience().heartbeat,
-    };
+    let registration = Registration { host: Arc::clone(&host), incarnation };
     heartbeat.spawn("registration", registration.run(heartbeat.stop_signal()));
     tracing::info!(host = %file.name, clients = %file.clients_listen, peers = %file.peers_listen, "host started");
 

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use anyhow::Context;
+use wheelhouse_backup::{export, recover, volumes};
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_runtime::{telemetry, ticks};
 
-use crate::backup::{export, recover};
 use crate::config::{Cli, Command, CredentialKind, Identity};
 use crate::directory::Directory;
-use crate::{init, join, process, store_only, token};
+use crate::{backup, init, join, process, store_only, token};
 
 #[tokio::main]
 pub async fn run(cli: Cli) -> anyhow::Result<()> {
@@ -21,7 +21,7 @@ pub async fn run(cli: Cli) -> anyhow::Result<()> {
         None => anyhow::bail!("missing command; see `wheelhouse-host --help`"),
         Some(Command::Init(flags)) => {
             match flags.recover.as_ref().zip(flags.key.as_ref()) {
-                Some((location, key)) => recover::init(&flags, location, key).await.context("failed to recover the service")?,
+                Some((location, key)) => backup::recover::init(&flags, location, key).await.context("failed to recover the service")?,
                 None => init::init(&flags)?,
             }
             print_next_steps(&flags.identity);
@@ -66,9 +66,9 @@ pub async fn run(cli: Cli) -> anyhow::Result<()> {
         }
         Some(Command::RecoveryKey { out }) => recover::create_key(&out),
         Some(Command::CheckArchive(flags)) => recover::check(&flags).await,
-        Some(Command::ProbeArchive { archive, data_dir }) => crate::backup::probe::run(&archive, data_dir.as_deref()).await,
+        Some(Command::ProbeArchive { archive, data_dir }) => backup::probe::run(&archive, data_dir.as_deref()).await,
         Some(Command::ExportArchive(flags)) => export::run(&flags).await,
-        Some(Command::VolumeCopies(flags)) => wheelhouse_backup::volumes::locate::run(&flags).await,
+        Some(Command::VolumeCopies(flags)) => volumes::locate::run(&flags).await,
         Some(Command::Credentials(flags)) => {
             let directory = Directory::new(&flags.data_dir);
             let (keys, host) = (directory.keys()?, directory.host()?);

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::json;
 use tokio::sync::watch;
 use wheelhouse_base::{Clock, SystemClock, Timestamp};
-use wheelhouse_client::{Client, PatchKind};
+use wheelhouse_client::PatchKind;
 use wheelhouse_fleet::capacity::{MACHINE, Machine};
 use wheelhouse_fleet::facts::CLOCK_SKEW;
 use wheelhouse_kinds::fleet::conditions::{self, ARCHIVE_MISSING, MEMORY_PRESSURE, READY, Reading, reason};
@@ -15,9 +15,7 @@ use wheelhouse_kinds::fleet::level::OlderProgram;
 use wheelhouse_kinds::fleet::{GROUP, Host, VERSION, annotations};
 use wheelhouse_runtime::Stop;
 
-use crate::directory::HostFile;
-use crate::host::disk_health::DISK_STALLED;
-pub use crate::host::disk_health::DiskState;
+use crate::host::disk_health::{DISK_STALLED, DiskState};
 use crate::membership_checks::enrolment::{self, EnrolmentError};
 use crate::service_settings::ArchiveGap;
 
@@ -47,13 +45,8 @@ pub struct Vitals {
 }
 
 pub struct Registration {
-    pub owner: Arc<crate::host::Host>,
-    pub client: Client,
-    pub host: HostFile,
+    pub host: Arc<crate::host::Host>,
     pub incarnation: String,
-    pub vitals: watch::Receiver<Vitals>,
-    /// Between two words of this host.
-    pub heartbeat: Duration,
 }
 
 /// Enough to find that no file has changed.
@@ -61,30 +54,31 @@ const AGENTS_TIMEOUT: Duration = Duration::from_millis(50);
 
 impl Registration {
     /// Writes the object if it is missing or out of date, then a heartbeat at every interval and with every change that others act on.
-    pub async fn run(mut self, mut stop: Stop) {
+    pub async fn run(self, mut stop: Stop) {
+        let mut changes = self.host.vitals.subscribe();
         let mut last_error = String::new();
         let mut gauge = crate::host::capacity::Gauge::start();
-        let called = async { drop(self.vitals.wait_for(|vitals| !vitals.unreachable).await) };
+        let called = async { drop(changes.wait_for(|vitals| !vitals.unreachable).await) };
         stop.or(tokio::time::timeout(CALL_BACK, called)).await;
         loop {
-            let vitals = *self.vitals.borrow_and_update();
+            let vitals = *changes.borrow_and_update();
             // Hashing a new agent must not hold up a heartbeat. Until it ends, the heartbeat lacks the list, and no window installs one.
-            let agents = tokio::time::timeout(AGENTS_TIMEOUT, self.owner.agents.builds()).await.ok();
-            let machine = Machine { agents, ..gauge.read(&self.owner, &self.incarnation) };
-            let older = self.owner.serving.older_programs.list();
+            let agents = tokio::time::timeout(AGENTS_TIMEOUT, self.host.agents.builds()).await.ok();
+            let machine = Machine { agents, ..gauge.read(&self.host, &self.incarnation) };
+            let older = self.host.serving.older_programs.list();
             let pause = match stop.or(self.beat(vitals, &machine, &older)).await {
                 None => return,
                 Some(Ok(())) => {
                     last_error.clear();
-                    self.owner.set_enrolled(true);
-                    self.heartbeat
+                    self.host.set_enrolled(true);
+                    self.host.patience.heartbeat
                 }
                 Some(Err(error @ EnrolmentError::Retired)) => {
-                    self.owner.set_enrolled(false);
+                    self.host.set_enrolled(false);
                     if std::mem::replace(&mut last_error, error.to_string()) != last_error {
                         tracing::error!(%error, "host is retired");
                     }
-                    self.heartbeat
+                    self.host.patience.heartbeat
                 }
                 Some(Err(error)) => {
                     let text = error.to_string();
@@ -98,17 +92,17 @@ impl Registration {
             tokio::select! {
                 () = stop.stopped() => return,
                 () = tokio::time::sleep(pause) => {}
-                () = telling_change(&mut self.vitals, vitals) => {}
-                () = self.owner.serving.older_programs.until_other_than(&older) => {}
+                () = telling_change(&mut changes, vitals) => {}
+                () = self.host.serving.older_programs.until_other_than(&older) => {}
             }
         }
     }
 
     async fn beat(&self, vitals: Vitals, machine: &Machine, older: &[OlderProgram]) -> Result<(), EnrolmentError> {
-        let hosts = self.client.api(GROUP, VERSION, "hosts", "");
-        let name = self.host.name.as_str();
-        let wanted = HostSpec { zone: self.host.zone.clone(), unschedulable: false, addresses: self.host.addresses.clone() };
-        let host = enrolment::own_object(&self.client, &self.owner.directory, name, &wanted).await?;
+        let hosts = self.host.system.api(GROUP, VERSION, "hosts", "");
+        let name = self.host.file.name.as_str();
+        let wanted = HostSpec { zone: self.host.file.zone.clone(), unschedulable: false, addresses: self.host.file.addresses.clone() };
+        let host = enrolment::own_object(&self.host.system, &self.host.directory, name, &wanted).await?;
         if host.spec.zone != wanted.zone || host.spec.addresses != wanted.addresses {
             let patch = json!({"spec": {"zone": wanted.zone, "addresses": wanted.addresses}});
             hosts.patch::<Host>(name, "", PatchKind::Merge, MANAGER, &patch).await?;

@@ -27,7 +27,7 @@ use wheelhouse_access::token::{Issuer, PublicIssuer, SigningKey};
 use wheelhouse_apiserver::security::audit_log;
 use wheelhouse_apiserver::{ApiServer, Config, Credentials, NodeAccess, NodeNetwork, PublicAddress, Security};
 use wheelhouse_audit_leader::ReplicaAudit;
-use wheelhouse_backup::{ReplicaBackup, upload_last_changes};
+use wheelhouse_backup::{ReplicaBackup, has_first_objects, upload_last_changes};
 use wheelhouse_base::{Clock, ReplicaId, SystemClock, Term};
 use wheelhouse_kinds::fleet::ControlPlaneReplica;
 use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
@@ -47,7 +47,7 @@ use self::unload::Residency;
 use self::upgrade::Versions;
 use crate::clients::Served;
 use crate::connections::allowed_addresses::AddressGate;
-use crate::directory::DirectoryError;
+use crate::directory::{DirectoryError, ReplicaFile};
 use crate::etcd::EtcdAccess;
 use crate::host::Host;
 use crate::host::memory::Memory;
@@ -142,32 +142,23 @@ pub struct Replica {
 }
 
 impl Replica {
-    /// Starts the store and everything around it. `opened` says whether its data was here before.
-    pub async fn start(host: &Arc<Host>, spec: ReplicaSpec, bundle: ClusterBundle, opened: bool) -> Result<Arc<Self>, ReplicaError> {
-        Self::start_with(host, spec, ClusterSettings::default(), bundle, opened).await
-    }
-
-    pub(crate) async fn start_with(
-        host: &Arc<Host>,
-        spec: ReplicaSpec,
-        settings: ClusterSettings,
-        bundle: ClusterBundle,
-        opened: bool,
-    ) -> Result<Arc<Self>, ReplicaError> {
+    /// Starts the store and everything around it.
+    pub(crate) async fn start(host: &Arc<Host>, file: &ReplicaFile) -> Result<Arc<Self>, ReplicaError> {
+        let (spec, bundle) = (&file.spec, file.bundle(&host.keys).map_err(ReplicaError::Keys)?);
         let id = GroupId::new(spec.cluster_id.clone(), spec.replica_id);
         let voters = || spec.members.iter().map(|m| (m.replica_id, m.host.clone())).collect();
         // A founder that is being moved away is no longer listed, and its group began long ago.
         let is_listed = spec.members.iter().any(|member| member.replica_id == spec.replica_id);
-        let start = match (opened, spec.founder) {
+        let start = match (file.opened, spec.founder) {
             (true, true) if is_listed => Start::ResumeFounder { voters: voters() },
             (true, _) => Start::Resume,
             (false, true) => Start::Found { voters: voters() },
             (false, false) => Start::Join,
         };
-        let services = service_network(&spec)?;
+        let services = service_network(spec)?;
         let key = data_key(&bundle);
         let store = host.groups.start(wheelhouse_replication::ReplicaSpec { cluster: id.cluster.clone(), replica: id.replica, key, start }).await?;
-        match Self::around(host, spec, settings, bundle, store.clone(), services).await {
+        match Self::around(host, file, bundle, store.clone(), services).await {
             Ok(replica) => Ok(replica),
             Err(error) => {
                 host.groups.stop(&id).await;
@@ -178,13 +169,12 @@ impl Replica {
 
     async fn around(
         host: &Arc<Host>,
-        spec: ReplicaSpec,
-        settings: ClusterSettings,
+        file: &ReplicaFile,
         bundle: ClusterBundle,
         store: ReplicatedStore,
         services: ServiceNetwork,
     ) -> Result<Arc<Self>, ReplicaError> {
-        let id = store.id().clone();
+        let (id, spec) = (store.id().clone(), file.spec.clone());
         let clock: Arc<dyn Clock> = Arc::new(SystemClock);
         let shared_store: Arc<dyn Store> = Arc::new(store.clone());
         let (sink, audit_file) = audit_log(host.directory.audit(&id.cluster)?.join("audit.log"));
@@ -230,8 +220,8 @@ impl Replica {
         server.set_public_issuer(PublicIssuer::new(id.cluster.clone(), spec.public_issuer_url()));
         let addresses = AddressGate::new(&spec, host.routes.clone(), host.egress.clone());
         let orders = watch::Sender::new(spec);
-        store.set_reserved_memory(settings.read(&RESERVED_MEMORY).0);
-        let settings = watch::Sender::new(settings);
+        store.set_reserved_memory(file.settings.read(&RESERVED_MEMORY).0);
+        let settings = watch::Sender::new(file.settings.clone());
         server.follow_settings(settings.subscribe());
         let bundle = Arc::new(bundle);
         let group = Arc::new(backup::RaftGroup(store.clone()));
@@ -419,7 +409,7 @@ async fn watch_over(host: Arc<Host>, replica: Arc<Replica>, state: watch::Sender
     // A replica that has just started may be far behind, and a new cluster lacks the objects that its users rely on. It is ready once a read has
     // proven that neither is so.
     let caught_up = async {
-        while !replica.store.barrier().await.is_ok_and(|snapshot| !replica.serves || leader::has_first_objects(&snapshot, &replica.id.cluster)) {
+        while !replica.store.barrier().await.is_ok_and(|snapshot| !replica.serves || has_first_objects(&snapshot, &replica.id.cluster)) {
             tokio::time::sleep(CATCH_UP_PAUSE).await;
         }
     };

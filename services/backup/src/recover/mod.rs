@@ -47,10 +47,10 @@ pub struct Recovery {
 
 /// The first host of the recovered service.
 pub struct FirstHost<'a> {
-    name: &'a HostName,
-    data_dir: &'a Path,
-    base_domain: &'a str,
-    endpoint: &'a str,
+    pub name: &'a HostName,
+    pub data_dir: &'a Path,
+    pub base_domain: &'a str,
+    pub endpoint: &'a str,
 }
 
 /// What the first host is created with.
@@ -73,12 +73,6 @@ impl Prepared {
         bucket.transfer_to(&self.bundle.authority()?.hash()).await.context(failed)?;
         eprintln!("{}", new_ca::NOTICE);
         Ok(())
-    }
-}
-
-impl<'a> FirstHost<'a> {
-    pub fn new(name: &'a HostName, data_dir: &'a Path, base_domain: &'a str, endpoint: &'a str) -> Self {
-        Self { name, data_dir, base_domain, endpoint }
     }
 }
 

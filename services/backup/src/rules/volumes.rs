@@ -60,8 +60,8 @@ pub fn reconcile(records: &mut Records, past: &Snapshot) -> Vec<String> {
     warnings
 }
 
-/// The claims in `records` must be unbound.
-pub fn fill_from_copies(records: &mut Records, past: &Snapshot) {
+/// Lets the claims of a [`clone`](super::clone), which are unbound, start with the files of the copies that they had in `past`.
+pub fn fill_claims(records: &mut Records, past: &Snapshot) {
     for record in past.records(&KeyRange::prefix(VOLUMES.claims)) {
         if let Some(copy) = copy_in(past, &Record::of(record).object()) {
             records.entry(record.key.clone()).and_modify(|claim| claim.edit(|claim| copy.fill(claim)));

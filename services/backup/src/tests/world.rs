@@ -74,8 +74,15 @@ impl World {
         };
         let open = |bucket| Backups::new(bucket, "memory".into(), RecoveryKey::generate().public().clone(), &flags, "service".into());
         let system = Client::new(Arc::new(InProcess(self.system.server()))).identity(Identity::loopback());
-        let key = self.operator_key.clone().into();
-        Service::new(bucket.map(open), Arc::clone(&self.clock), system, key, data_dir.into(), String::new(), String::new())
+        Arc::new(Service {
+            backups: bucket.map(open),
+            clock: Arc::clone(&self.clock),
+            system,
+            operator_key: self.operator_key.clone().into(),
+            data_dir: data_dir.into(),
+            base_domain: String::new(),
+            endpoint: String::new(),
+        })
     }
 
     pub fn bucket(&self) -> Bucket {

@@ -55,10 +55,8 @@ impl VolumeBackups {
             return Err(refusal("the copy is of a claim in another namespace"));
         }
         if is_begin {
-            let mut source = Source::default();
-            source.password = read_password(repository).await.map_err(unavailable)?.ok_or_else(|| refusal("the copy has lost its password"))?;
-            (source.snapshot, source.bytes) = (manifest.snapshot().to_owned(), manifest.copy.bytes);
-            return Ok(encode(&source));
+            let password = read_password(repository).await.map_err(unavailable)?.ok_or_else(|| refusal("the copy has lost its password"))?;
+            return Ok(encode(&Source { password, snapshot: manifest.snapshot().to_owned(), bytes: manifest.copy.bytes }));
         }
         if request.method != "GET" {
             return Err(Status::method_not_allowed().into());

@@ -63,7 +63,7 @@ impl VolumeBackups {
         if !volume.copies.is_open() || volume.mode == Mode::Off {
             return Ok(None);
         }
-        let mut ticket = Ticket::default();
+        let mut ticket = Ticket { order, is_live: volume.mode == Mode::Live, ..Ticket::default() };
         let opened = match volume.copies.attempts {
             MAX_ATTEMPTS.. => Err(refusal(format!("the agent of node {} began it {MAX_ATTEMPTS} times, and never reported a result", volume.node))),
             _ => self.open_repository(volume, &mut ticket).await,
@@ -78,7 +78,6 @@ impl VolumeBackups {
             copies.repository = Some(created);
             copies.ended < order
         };
-        (ticket.order, ticket.is_live) = (order, volume.mode == Mode::Live);
         Ok(self.edit(request, &volume.name, begin).await?.then_some(ticket))
     }
 

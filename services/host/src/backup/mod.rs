@@ -2,5 +2,3 @@
 
 pub mod probe;
 pub mod recover;
-
-pub(crate) use wheelhouse_backup::export;

@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use wheelhouse_backup::recover::{FirstHost, REHEARSAL_MARKER, REHEARSAL_NOTICE, Recovery};
-pub(crate) use wheelhouse_backup::recover::{check, create_key};
 use wheelhouse_base::Moment;
 
 use crate::config::Init;
@@ -16,7 +15,7 @@ pub async fn init(flags: &Init, location: &str, key_file: &Path) -> anyhow::Resu
     let directory = Directory::new(&flags.identity.data_dir);
     directory.create()?;
     let host = init::host_file(&flags.identity, &flags.endpoint);
-    let first = FirstHost::new(&host.name, directory.root(), &host.base_domain, &host.endpoint);
+    let first = FirstHost { name: &host.name, data_dir: directory.root(), base_domain: &host.base_domain, endpoint: &host.endpoint };
     let prepared = recovery.prepare(first, &flags.purpose, flags.system_at.unwrap_or(Moment::Latest)).await?;
     if prepared.is_rehearsal {
         directory.write_text(REHEARSAL_MARKER, "")?;

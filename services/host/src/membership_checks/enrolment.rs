@@ -51,7 +51,7 @@ pub(crate) fn renew(directory: &Directory) -> Result<(), DirectoryError> {
     directory.write_json(FILE, &Enrolment::default())
 }
 
-/// Another uid at the same address is this machine too: an older build recreates a deleted Host.
+/// Another uid at the same address is this machine too: its data directory may be a copy from before it joined again.
 fn is_own(host: &Host, uid: &str, addresses: &HostAddresses) -> bool {
     uid.is_empty() || host.uid() == uid || host.spec.addresses.peers == addresses.peers
 }

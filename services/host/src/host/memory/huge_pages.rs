@@ -13,7 +13,6 @@ use tikv_jemalloc_ctl::{Access, AsName};
 use wheelhouse_runtime::Stop;
 use wheelhouse_runtime::ticks::tick;
 
-pub use super::allocators::prepare;
 use super::allocators::{JEMALLOC_SETTINGS, JEMALLOC_VARIABLE};
 use super::measure;
 use crate::host::Host;

@@ -106,7 +106,7 @@ impl<'a> Upgrader<'a> {
     async fn perform(&self, step: &Step, order: &Upgrade, generation: i64) -> Result<Outcome, Error> {
         let (server, fence) = (&self.replica.server, Some(self.fence));
         if let Some(journal) = step.journal(order, generation) {
-            let loader = Loader::new(&self.replica.store, self.fence);
+            let loader = Loader { store: &self.replica.store, fence: self.fence };
             loader.commit(Txn::default().put(UPGRADED, keys::encode(&journal))).await.map_err(|error| Error::Store(error.to_string()))?;
             return Ok(Outcome::Done);
         }
