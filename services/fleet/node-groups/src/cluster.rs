@@ -69,10 +69,7 @@ pub trait TenantCluster: Send + Sync {
     async fn look(&self, group: &str, busy: bool) -> ClusterSeen;
     async fn cordon(&self, node: &str, reason: &str, since: Timestamp) -> Result<(), ClientError>;
     /// Undoes `cordon`, and with `include` also `exclude_from_load_balancers`.
-    /// By default the node stays cordoned, and its machine is still kept.
-    async fn uncordon(&self, _node: &str, _include: bool) -> Result<(), ClientError> {
-        Ok(())
-    }
+    async fn uncordon(&self, node: &str, include: bool) -> Result<(), ClientError>;
     /// `Ok(false)`: a budget refused it.
     async fn evict(&self, namespace: &str, pod: &str) -> Result<bool, ClientError>;
     async fn delete_node(&self, node: &str) -> Result<(), ClientError>;
@@ -83,9 +80,7 @@ pub trait TenantCluster: Send + Sync {
     /// A fresh token for the nodes of this group.
     async fn token(&self, group: &str, life: Duration) -> Result<Join, ClientError>;
     /// Whether the CA was rotated after `time`. Unknown counts as yes.
-    fn has_rotated_since(&self, _time: Timestamp) -> bool {
-        true
-    }
+    fn has_rotated_since(&self, time: Timestamp) -> bool;
 }
 
 /// Finds a group's cluster.

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use serde_json::{Value, json};
 use wheelhouse_base::ClusterId;
 use wheelhouse_client::{Api, Client, ClientError, ListOptions, PatchKind};
-use wheelhouse_kinds::fleet::node_group::{FINALIZER, NodeGroupStatus, Provider};
+use wheelhouse_kinds::fleet::node_group::{FINALIZER, NodeGroupStatus};
 use wheelhouse_kinds::fleet::{self, NodeGroup};
 use wheelhouse_kinds::view::Key;
 
@@ -18,12 +18,7 @@ const RETRY: Duration = Duration::from_secs(5);
 #[async_trait]
 pub trait Records: Send + Sync + 'static {
     /// All groups of a provider, read so that no acknowledged write is missing.
-    async fn all(&self, provider: Provider) -> Result<Vec<NodeGroup>, ClientError>;
-    /// Like [`Records::all`], for any value of `spec.provider`. By default it fails for a named one.
-    async fn of_provider(&self, provider: &str) -> Result<Vec<NodeGroup>, ClientError> {
-        let unnamed = serde_json::from_value::<Provider>(json!(provider));
-        self.all(unnamed.map_err(|source| ClientError::Decode { method: http::Method::GET, path: "nodegroups".into(), source })?).await
-    }
+    async fn of_provider(&self, provider: &str) -> Result<Vec<NodeGroup>, ClientError>;
     async fn find(&self, key: &Key) -> Result<Option<NodeGroup>, ClientError>;
     /// Also stores the annotations of `group`. Loses with a conflict if anybody has written the group since it was read.
     async fn write_status(&self, group: &NodeGroup, status: &NodeGroupStatus) -> Result<(), ClientError>;
@@ -62,10 +57,6 @@ impl SystemRecords {
 
 #[async_trait]
 impl Records for SystemRecords {
-    async fn all(&self, provider: Provider) -> Result<Vec<NodeGroup>, ClientError> {
-        self.of_provider(provider.as_str()).await
-    }
-
     async fn of_provider(&self, provider: &str) -> Result<Vec<NodeGroup>, ClientError> {
         let field_selector = format!("spec.provider={provider}");
         let mut options = ListOptions { limit: PAGE, field_selector, ..ListOptions::default() };

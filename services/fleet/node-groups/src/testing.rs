@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use wheelhouse_base::{Clock, Timestamp};
 use wheelhouse_client::{ClientError, TransportError};
 use wheelhouse_kinds::fleet::NodeGroup;
-use wheelhouse_kinds::fleet::node_group::{FINALIZER, NodeGroupKind, NodeGroupStatus, Provider};
+use wheelhouse_kinds::fleet::node_group::{FINALIZER, NodeGroupKind, NodeGroupStatus};
 use wheelhouse_kinds::kind::TypedKind;
 use wheelhouse_kinds::plan::EventNote;
 use wheelhouse_kinds::view::Key;
@@ -100,10 +100,6 @@ fn raise(group: &mut NodeGroup) {
 
 #[async_trait]
 impl Records for MemoryRecords {
-    async fn all(&self, provider: Provider) -> Result<Vec<NodeGroup>, ClientError> {
-        self.of_provider(provider.as_str()).await
-    }
-
     async fn of_provider(&self, provider: &str) -> Result<Vec<NodeGroup>, ClientError> {
         Ok(self.0.lock().values().filter(|group| group.spec.provider == provider).cloned().collect())
     }
