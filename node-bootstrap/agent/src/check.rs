@@ -46,7 +46,7 @@ fn row(what: &'static str, good: bool, problem: impl FnOnce() -> String) -> Row 
     Row { what, problem: (!good).then(problem) }
 }
 
-fn installed(program: &str) -> bool {
+pub(crate) fn installed(program: &str) -> bool {
     std::env::var_os("PATH").is_some_and(|path| std::env::split_paths(&path).any(|folder| folder.join(program).is_file()))
 }
 
@@ -57,7 +57,7 @@ fn program((program, package): (&'static str, &str)) -> Row {
 /// The ports that `agent` holds, or a stock kubelet or kube-proxy that it has started, are no problem.
 fn rows(wanted: &Wanted<'_>, agent: Option<&Path>) -> Vec<Row> {
     let mut rows = vec![
-        row("root", effective_uid() == Some(0), || "must run as root".to_owned()),
+        row("root", rustix::process::geteuid().is_root(), || "must run as root".to_owned()),
         Row { what: "cgroups", problem: wheelhouse_kubelet::pods::cgroup::problem().or_else(read_only_cgroups) },
         row("overlayfs", std::fs::read_to_string("/proc/filesystems").is_ok_and(|text| text.contains("overlay")) || loads("overlay"), || {
             "the kernel does not support overlayfs".to_owned()
@@ -96,11 +96,6 @@ fn read_only_cgroups() -> Option<String> {
 
 fn loads(module: &str) -> bool {
     Command::new("modprobe").arg(module).output().is_ok_and(|ran| ran.status.success())
-}
-
-fn effective_uid() -> Option<u32> {
-    let status = std::fs::read_to_string("/proc/self/status").ok()?;
-    status.lines().find_map(|line| line.strip_prefix("Uid:"))?.split_whitespace().nth(1)?.parse().ok()
 }
 
 /// What is missing, one line each.

@@ -202,19 +202,8 @@ pub struct Parts<'a> {
 }
 
 impl Parts<'_> {
-    /// Starts them as tasks.
-    pub async fn start(&self, dns_listening: oneshot::Sender<()>) -> Result<(), PartError> {
-        let missing = self.start_and_report(dns_listening, watch::Sender::default()).await?;
-        self.tasks.spawn("kernel features", kernel::report(self.client.clone(), self.file.node_name.clone(), missing, self.tasks.stop_signal()));
-        Ok(())
-    }
-
-    /// Like [`Self::start`], but leaves the Node's conditions to the caller. Returns the missing features of the IP families that the cluster uses.
-    pub(crate) async fn start_and_report(
-        &self,
-        dns_listening: oneshot::Sender<()>,
-        report: watch::Sender<Report>,
-    ) -> Result<Vec<MissingFeature>, PartError> {
+    /// Starts them as tasks. Returns the missing features of the IP families that the cluster uses.
+    pub async fn start(&self, dns_listening: oneshot::Sender<()>, report: watch::Sender<Report>) -> Result<Vec<MissingFeature>, PartError> {
         let components = Components::of(self.layout, self.file);
         let support = components.probe().await.unwrap_or_else(|error| {
             tracing::warn!(error = &error as &dyn std::error::Error, "failed to probe the kernel; loading all network rules");
@@ -239,13 +228,14 @@ impl Parts<'_> {
     }
 
     fn daemon_settings(&self) -> watch::Sender<Settings> {
-        let mut settings = Settings::default();
-        settings.encryption = self.network.encryption();
-        settings.service_cidrs = pod_ranges::parse(&self.network.services);
-        settings.key_file = self.layout.mesh_key();
-        settings.is_on_trial = upgrade::is_on_trial(self.layout);
-        settings.control_plane = self.file.endpoint.parse::<SocketAddr>().ok().map(|endpoint| endpoint.ip());
-        let settings = watch::Sender::new(settings);
+        let settings = watch::Sender::new(Settings {
+            encryption: self.network.encryption(),
+            service_cidrs: pod_ranges::parse(&self.network.services),
+            key_file: self.layout.mesh_key(),
+            is_on_trial: upgrade::is_on_trial(self.layout),
+            control_plane: self.file.endpoint.parse::<SocketAddr>().ok().map(|endpoint| endpoint.ip()),
+            doubt: None,
+        });
         let (layout, after_trial) = (self.layout.clone(), settings.clone());
         self.tasks.spawn_until_stopped("end of the trial", async move {
             upgrade::trial_ended(&layout).await;

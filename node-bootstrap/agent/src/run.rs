@@ -184,7 +184,7 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
         let (api_listening, api) = oneshot::channel();
         let (reporter, report) = watch::channel(Report::default());
         let parts = Parts { layout: &layout, file: &file, network: &network, client: &client, metrics: &metrics, tasks: &tasks, failures: &failures };
-        let missing = parts.start_and_report(dns_listening, reporter).await?;
+        let missing = parts.start(dns_listening, reporter).await?;
         let Owners { directory: root, cluster } = owners.clone();
         let disk = NodeDisk { client: client.clone(), node_name: file.node_name.clone(), root, trash: Arc::clone(&trash), cluster };
         tasks.spawn("node-disk volumes", disk.run(tasks.stop_signal()));

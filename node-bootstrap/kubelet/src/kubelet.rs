@@ -24,9 +24,8 @@ use crate::node::minor::ClusterMinor;
 use crate::node::pod_check::PodCheck;
 use crate::node::{derived, events as node_events, machine, resolver, system_oom};
 use crate::plugins::Plugins;
-use crate::pods::{ApiPods, Command, Executor, ExecutorParts, Manager, Services, Shared, files};
-use crate::probes::Prober;
-use crate::server::{Parts as ServerParts, Server};
+use crate::pods::{ApiPods, Executor, Manager, Services, Shared, files};
+use crate::server::Server;
 use crate::shutdown::Shutdown;
 use crate::volumes::trash::Trash;
 
@@ -39,7 +38,6 @@ const RETRY: Duration = Duration::from_secs(1);
 /// What runs a node's pods. Everything it starts is a task of `tasks` and ends with it; containers run on.
 pub struct Kubelet {
     pub shared: Arc<Shared>,
-    pub commands: mpsc::Sender<Command>,
     pub runtime: Runtime,
     /// Runs once there is a certificate to serve with.
     pub server: Server,
@@ -131,31 +129,10 @@ pub fn start(
     let shutdown = Shutdown::new(context.clone());
     let managers = Managers::start(&context, Arc::clone(&shutdown));
     heartbeat.managers = managers.clone();
-    tasks.spawn("plugins", context.plugins.watch(config.root.join("plugins_registry"), tasks.stop_signal()));
-    let executor = Arc::new(Executor::new(ExecutorParts {
-        config: Arc::clone(&config),
-        client: client.clone(),
-        runtime: runtime.clone(),
-        prober: Prober::new(runtime.clone(), crate::probes::accept_any()).on_node(Arc::clone(&facts)),
-        events: events.clone(),
-        clock: Arc::clone(&clock),
-        facts: Arc::clone(&facts),
-        services: Arc::clone(&services),
-        managers: managers.clone(),
-    }));
+    tasks.spawn("plugins", context.plugins.clone().watch(config.root.join("plugins_registry"), tasks.stop_signal()));
+    let executor = Arc::new(Executor::new(context.clone(), Arc::clone(&services), managers.clone()));
     let images = Arc::clone(&executor.images);
-    let server = Server::new(ServerParts {
-        images: Arc::clone(&images),
-        config: Arc::clone(&config),
-        shared: Arc::clone(&shared),
-        runtime: runtime.clone(),
-        facts: Arc::clone(&facts),
-        client: client.clone(),
-        managers,
-        instruments: instruments.clone(),
-        clock: Arc::clone(&clock),
-        tasks: tasks.clone(),
-    });
+    let server = Server::new(context, Arc::clone(&images), managers);
     tasks.spawn("health port", server.clone().run_health());
     let (api_sender, api) = watch::channel(None);
     let (files_sender, files) = watch::channel(BTreeMap::new());
@@ -208,10 +185,10 @@ pub fn start(
         clock,
         pressure,
         shared: Arc::clone(&shared),
-        commands: commands.clone(),
+        commands,
     };
     tasks.spawn("housekeeping", keeping.run(stop()));
-    Ok(Kubelet { shared, commands, runtime, server, shutdown, pod_check, node_name, events })
+    Ok(Kubelet { shared, runtime, server, shutdown, pod_check, node_name, events })
 }
 
 /// Passes on all objects of a core resource after each change.

@@ -3,23 +3,14 @@
 mod conntrack;
 mod version;
 
-use wheelhouse_client::Client;
 use wheelhouse_net::probe::ProbeError;
-use wheelhouse_net::{Family, Features, KernelSupport, MissingFeature, Ruleset};
-use wheelhouse_runtime::Stop;
+use wheelhouse_net::{Family, Features, KernelSupport, Ruleset};
 
-use crate::conditions::{DEGRADED, Finding};
 use crate::layout::{Layout, NodeFile};
 
 pub(crate) use conntrack::keep_conntrack_tuned;
 pub use conntrack::tune_conntrack;
 pub use version::Version;
-
-/// Keeps `NetworkDegraded` up to date until stopped. If nothing is missing, clears the condition of an earlier start and returns.
-pub async fn report(client: Client, node_name: String, missing: Vec<MissingFeature>, mut stop: Stop) {
-    let (_, findings) = tokio::sync::watch::channel(Some(missing.iter().map(Finding::from).collect()));
-    stop.or(DEGRADED.keep(&client, &node_name, findings)).await;
-}
 
 /// The components that write rules on this node.
 #[derive(Clone, Copy, Debug)]

@@ -70,7 +70,7 @@ pub enum StockError {
 /// Writes the files and keeps both programs running as tasks.
 pub async fn start(layout: &Layout, file: &NodeFile, network: &ClusterNetwork, tasks: &Tasks) -> Result<(), StockError> {
     for name in ["kubelet", "kube-proxy"] {
-        if !supervise::installed(name) {
+        if !crate::check::installed(name) {
             return Err(StockError::Missing(name));
         }
     }
@@ -156,7 +156,7 @@ pub async fn remove_rules() -> Result<(), wheelhouse_net::nft::NftError> {
     if Version::running() < NFTABLES_MODE {
         tokio::process::Command::new("kube-proxy").arg("--cleanup").output().await.map_err(wheelhouse_net::nft::NftError::Spawn)?;
     }
-    host_dns::remove().await?;
+    crate::dns_port::remove().await?;
     wheelhouse_net::nft::remove_tables(&["kube-proxy"]).await
 }
 

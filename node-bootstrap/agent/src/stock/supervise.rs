@@ -29,10 +29,6 @@ pub struct Program {
     pub log: PathBuf,
 }
 
-pub fn installed(program: &str) -> bool {
-    std::env::var_os("PATH").is_some_and(|path| std::env::split_paths(&path).any(|folder| folder.join(program).is_file()))
-}
-
 /// Ends processes that run with this program's configuration already.
 pub async fn end_others(program: &Program) {
     let Some(configuration) = program.arguments.first() else { return };

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use parking_lot::{Mutex, MutexGuard};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use wheelhouse_runtime::files;
+use wheelhouse_runtime::{files, ignore_not_found};
 
 /// A value with a copy in `<root>/checkpoints/<name>.json`. No file exists until the value differs from its default.
 pub struct Checkpoint<T> {
@@ -21,15 +21,11 @@ impl<T: Default + Serialize + DeserializeOwned> Checkpoint<T> {
     /// A file that cannot be read is set aside, so that the node still starts.
     pub fn open(root: &Path, name: &str) -> Self {
         let path = root.join("checkpoints").join(name).with_extension("json");
-        let value = match fs::read(&path).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)) {
-            Ok(value) => value,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => T::default(),
-            Err(error) => {
-                let kept = fs::rename(&path, path.with_extension("unreadable")).is_ok();
-                tracing::error!(path = %path.display(), %error, kept, "failed to read a checkpoint; drain the node, or pods may share resources");
-                T::default()
-            }
-        };
+        let value = ignore_not_found(fs::read(&path).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?))).unwrap_or_else(|error| {
+            let kept = fs::rename(&path, path.with_extension("unreadable")).is_ok();
+            tracing::error!(path = %path.display(), %error, kept, "failed to read a checkpoint; drain the node, or pods may share resources");
+            T::default()
+        });
         let saved = serde_json::to_vec(&value).unwrap_or_default();
         Self { path, value: Mutex::new(value), saved: Mutex::new(saved) }
     }

@@ -6,7 +6,7 @@ use std::{fs, io};
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use wheelhouse_runtime::files;
+use wheelhouse_runtime::{files, ignore_not_found};
 
 use crate::cri::Image;
 
@@ -22,14 +22,10 @@ struct State {
 
 impl Loaded {
     pub(crate) fn open(path: PathBuf) -> Self {
-        let state = match fs::read(&path).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)) {
-            Ok(state) => state,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => State::default(),
-            Err(error) => {
-                tracing::error!(file = %path.display(), %error, "failed to read the list of loaded images; load them again to keep them");
-                State::default()
-            }
-        };
+        let state = ignore_not_found(fs::read(&path).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?))).unwrap_or_else(|error| {
+            tracing::error!(file = %path.display(), %error, "failed to read the list of loaded images; load them again to keep them");
+            State::default()
+        });
         Self { path, state: Mutex::new(state) }
     }
 

@@ -10,7 +10,7 @@ use std::{fs, io};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use wheelhouse_base::Timestamp;
-use wheelhouse_runtime::files;
+use wheelhouse_runtime::{files, ignore_not_found};
 
 use super::keyring::{Credential, repository};
 use crate::cri::Image;
@@ -44,14 +44,10 @@ struct Record {
 
 impl Records {
     pub fn open(path: PathBuf) -> Self {
-        let state = match fs::read(&path).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)) {
-            Ok(state) => state,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => State::default(),
-            Err(error) => {
-                tracing::error!(file = %path.display(), %error, "failed to read the image pull records; every image is pulled again");
-                State { damaged: true, ..State::default() }
-            }
-        };
+        let state = ignore_not_found(fs::read(&path).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?))).unwrap_or_else(|error| {
+            tracing::error!(file = %path.display(), %error, "failed to read the image pull records; every image is pulled again");
+            State { damaged: true, ..State::default() }
+        });
         Self { path, state: Mutex::new(state) }
     }
 

@@ -30,7 +30,7 @@ use crate::cri::api::{ImageSpec, PodSandboxConfig};
 use crate::cri::{CriError, Image, Runtime};
 use crate::images::Images;
 use crate::lifecycle::{Action, Outcome, Resized, Why, find, restart_all};
-use crate::managers::{Managers, Retry};
+use crate::managers::{Context, Managers, Retry};
 use crate::observed::PodRuntime;
 use crate::probes::{Prober, Target};
 use crate::spec::env::{self, Environment};
@@ -109,22 +109,10 @@ pub(super) fn text(error: impl std::error::Error) -> String {
     out
 }
 
-/// What an executor is made of.
-pub struct Parts {
-    pub config: Arc<KubeletConfig>,
-    pub client: Client,
-    pub runtime: Runtime,
-    pub prober: Prober,
-    pub events: EventQueue,
-    pub clock: Arc<dyn Clock>,
-    pub facts: Arc<ArcSwap<NodeFacts>>,
-    pub services: Arc<Services>,
-    pub managers: Managers,
-}
-
 impl Executor {
-    pub fn new(parts: Parts) -> Self {
-        let Parts { config, client, runtime, prober, events, clock, facts, services, managers } = parts;
+    pub fn new(context: Context, services: Arc<Services>, managers: Managers) -> Self {
+        let Context { config, client, runtime, events, clock, facts, .. } = context;
+        let prober = Prober::new(runtime.clone(), crate::probes::accept_any()).on_node(Arc::clone(&facts));
         let references = ReferenceReader::new(client.clone());
         let certificates = Certificates::new(client.clone(), &config.node_name, Arc::clone(&clock), events.clone());
         let images = Arc::new(Images::new(&config.root, &config.images));

@@ -27,7 +27,7 @@ mod trust_bundles;
 pub mod usage;
 mod worker;
 
-pub use executor::{Executor, Parts as ExecutorParts};
+pub use executor::Executor;
 pub use manager::{ApiPods, Command, Manager, PodView, ProbeCounts, Probed, Shared, is_static};
 pub use services::Services;
 pub use slices::is_systemd_running;

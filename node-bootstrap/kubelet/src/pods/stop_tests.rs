@@ -20,12 +20,12 @@ use wheelhouse_base::{SystemClock, Timestamp};
 use wheelhouse_client::events::EventRecorder;
 use wheelhouse_client::{Client, ResponseBody, Transport, TransportError};
 
-use super::executor::{Executor, Parts};
+use super::executor::Executor;
 use crate::cri::{Runtime, api};
 use crate::lifecycle::{Action, Outcome, Why};
+use crate::managers::Context;
 use crate::node::object::tests::config;
 use crate::observed::{Container, PodRuntime, State};
-use crate::probes::Prober;
 
 /// A container, and what it got and when, in seconds.
 #[derive(Clone)]
@@ -110,17 +110,21 @@ fn executor(runtime: Runtime) -> Executor {
     let (client, clock) = (Client::new(Arc::new(NoApi)), Arc::new(SystemClock));
     // Its other half is dropped: nobody records.
     let (events, _) = EventRecorder::new(client.clone(), "kubelet", clock.clone()).queue();
-    Executor::new(Parts {
+    let context = Context {
         config: Arc::new(config()),
         client,
-        prober: Prober::new(runtime.clone(), crate::probes::accept_any()),
+        instruments: runtime.instruments.clone(),
         runtime,
         events,
         clock,
         facts: Arc::new(ArcSwap::default()),
-        services: Arc::default(),
-        managers: Default::default(),
-    })
+        shared: Arc::default(),
+        commands: tokio::sync::mpsc::channel(1).0,
+        plugins: Default::default(),
+        status_changed: Arc::default(),
+        tasks: wheelhouse_runtime::Tasks::new("test"),
+    };
+    Executor::new(context, Arc::default(), Default::default())
 }
 
 /// What a container gets and when; a hook of no length is none.

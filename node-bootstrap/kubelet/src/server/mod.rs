@@ -42,7 +42,6 @@ use tokio::sync::Semaphore;
 use tracing::Instrument;
 use wheelhouse_access::authn::x509::Verified;
 use wheelhouse_base::{Clock, Timestamp};
-use wheelhouse_client::Client;
 use wheelhouse_runtime::accept;
 use wheelhouse_runtime::tls::{self, CertificateSlot};
 use wheelhouse_runtime::{Metrics, Tasks};
@@ -51,7 +50,7 @@ use crate::config::KubeletConfig;
 use crate::cri::Runtime;
 use crate::images::Images;
 use crate::logs::FolderWatches;
-use crate::managers::Managers;
+use crate::managers::{Context, Managers};
 use crate::pods::{PodView, Shared};
 use crate::spec::NodeFacts;
 use answer::Answer;
@@ -96,24 +95,10 @@ struct State {
 #[derive(Clone)]
 pub struct Server(Arc<State>);
 
-/// What a server is made of.
-pub struct Parts {
-    pub config: Arc<KubeletConfig>,
-    pub shared: Arc<Shared>,
-    pub runtime: Runtime,
-    pub images: Arc<Images>,
-    pub facts: Arc<ArcSwap<NodeFacts>>,
-    pub client: Client,
-    pub managers: Managers,
-    pub instruments: Instruments,
-    pub clock: Arc<dyn Clock>,
-    /// Connections and streams are tasks of these.
-    pub tasks: Tasks,
-}
-
 impl Server {
-    pub fn new(parts: Parts) -> Self {
-        let Parts { config, shared, runtime, images, facts, client, managers, instruments, clock, tasks } = parts;
+    /// Connections and streams run among the tasks of `context`.
+    pub fn new(context: Context, images: Arc<Images>, managers: Managers) -> Self {
+        let Context { config, shared, runtime, facts, client, instruments, clock, tasks, .. } = context;
         let gate = Gate::new(client, &config.node_name, &config.authority, Arc::clone(&clock));
         let (watches, started) = (FolderWatches::new(), clock.now());
         tasks.spawn("watch logs", watches.clone().run(tasks.stop_signal()));
