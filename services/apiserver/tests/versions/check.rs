@@ -25,7 +25,8 @@ async fn create_lenient(h: &Harness, user: &str, name: &str, query: &str) -> u16
 async fn until_counted(h: &Harness, user: &str) {
     loop {
         let state = h.store.snapshot();
-        if state.get(wheelhouse_objects::version::REFUSALS_KEY.as_bytes()).is_some_and(|record| String::from_utf8_lossy(&record.value).contains(user)) {
+        if state.get(wheelhouse_objects::version::REFUSALS_KEY.as_bytes()).is_some_and(|record| String::from_utf8_lossy(&record.value).contains(user))
+        {
             return;
         }
         h.store.wait_for(state.revision() + 1, TIMEOUT).await.unwrap();

@@ -8,8 +8,8 @@ use std::sync::{LazyLock, OnceLock};
 use super::rope::{Chain, Rope};
 use crate::protobuf::write::put_unset;
 use crate::scan::{Scanner, Text};
-use crate::{catalog, struct_catalog};
 use crate::types::{Schema, Slot, Struct, StructRef};
+use crate::{catalog, struct_catalog};
 
 /// By index in the table. `None` for a struct that has no message.
 static PLANS: LazyLock<Vec<OnceLock<Option<Box<Plan>>>>> = LazyLock::new(|| catalog::rows().iter().map(|_| OnceLock::new()).collect());

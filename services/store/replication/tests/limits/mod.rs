@@ -1,6 +1,5 @@
 //! History, quota and disk limits, and groups of mixed builds. Time is virtual.
 
-
 use bytes::Bytes;
 use wheelhouse_mvcc::{DeleteRange, KeyRange, Op, OpOutcome, Range};
 use wheelhouse_replication::MAX_FRAME_BYTES;
