@@ -27,10 +27,11 @@ use wheelhouse_kinds::fleet::{Cluster, NodeGroup};
 use wheelhouse_kinds::plan::{DeleteOptions, EventNote};
 use wheelhouse_kinds::time::api_time;
 use wheelhouse_pki::{CertificateInfo, SIGNING_CAS_ANNOTATION, Validity};
+use wheelhouse_schema::minor_number;
 
 use crate::data;
 use crate::well_known::{EXCLUDE_FROM_LOAD_BALANCERS_LABEL, UNINITIALIZED_TAINT};
-use crate::world::{Agent, BudgetSeen, ClusterSeen, DRAIN_ANNOTATION, NodeSeen, PodSeen, minor_number};
+use crate::world::{Agent, BudgetSeen, ClusterSeen, DRAIN_ANNOTATION, NodeSeen, PodSeen};
 
 /// Where the fleet keeps the credentials.
 pub const ACCESS_NAMESPACE: &str = "wheelhouse-node-groups";

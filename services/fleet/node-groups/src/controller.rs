@@ -212,19 +212,10 @@ impl Controller {
                 Ok(())
             }
             Action::CleanUp => self.provider.clean_up(owner).await.map_err(|error| self.trouble(memory, &error)),
-            Action::Cordon { node, reason, since } => match cluster {
-                Some(cluster) => self.asked(cluster.cordon(node, reason, *since).await),
-                None => Err(Cut::Failed),
-            },
-            Action::Evict { namespace, name } => match cluster {
-                // What a budget refuses is seen in the budget at the next look.
-                Some(cluster) => self.asked(cluster.evict(namespace, name).await.map(drop)),
-                None => Err(Cut::Failed),
-            },
-            Action::DeleteNode { node } => match cluster {
-                Some(cluster) => self.asked(cluster.delete_node(node).await),
-                None => Err(Cut::Failed),
-            },
+            Action::Cordon { node, reason, since } => self.asked(cluster.ok_or(Cut::Failed)?.cordon(node, reason, *since).await),
+            // What a budget refuses is seen in the budget at the next look.
+            Action::Evict { namespace, name } => self.asked(cluster.ok_or(Cut::Failed)?.evict(namespace, name).await.map(drop)),
+            Action::DeleteNode { node } => self.asked(cluster.ok_or(Cut::Failed)?.delete_node(node).await),
         }
     }
 

@@ -19,25 +19,15 @@ use wheelhouse_base::{Clock, SystemClock, Timestamp};
 use wheelhouse_client::{Api, Client, ClientError};
 use wheelhouse_kinds::time::micro_time;
 
-/// Candidates that began together look at different moments: a wait is up to this much longer than [`Terms::retry`], as a multiple of it.
+// The three durations are upstream's defaults.
+/// Without a renewal for so long the lease is free.
+const DURATION: Duration = Duration::from_secs(15);
+/// A holder that could not renew it for so long stops working.
+const RENEW_DEADLINE: Duration = Duration::from_secs(10);
+/// Between tries.
+const RETRY: Duration = Duration::from_secs(2);
+/// Candidates that began together look at different moments: a wait is up to this much longer than [`RETRY`], as a multiple of it.
 const JITTER: f64 = 1.2;
-
-/// Upstream's defaults.
-#[derive(Clone, Copy, Debug)]
-pub struct Terms {
-    /// Without a renewal for so long the lease is free.
-    pub duration: Duration,
-    /// A holder that could not renew it for so long stops working.
-    pub renew_deadline: Duration,
-    /// Between tries.
-    pub retry: Duration,
-}
-
-impl Default for Terms {
-    fn default() -> Self {
-        Self { duration: Duration::from_secs(15), renew_deadline: Duration::from_secs(10), retry: Duration::from_secs(2) }
-    }
-}
 
 /// One process's part in an election.
 pub struct Election {
@@ -46,7 +36,6 @@ pub struct Election {
     name: String,
     /// `<host name>_<random digits>`: a process that is started again is another one.
     identity: String,
-    terms: Terms,
     seen: Option<Seen>,
     /// The holder publishes these on the Lease.
     pub(crate) annotations: BTreeMap<String, String>,
@@ -63,15 +52,7 @@ impl Election {
     pub fn new(client: Client, namespace: &str, name: &str) -> Self {
         let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
         let identity = format!("{}_{:016x}", host.trim(), random());
-        Self {
-            client,
-            namespace: namespace.to_owned(),
-            name: name.to_owned(),
-            identity,
-            terms: Terms::default(),
-            seen: None,
-            annotations: BTreeMap::new(),
-        }
+        Self { client, namespace: namespace.to_owned(), name: name.to_owned(), identity, seen: None, annotations: BTreeMap::new() }
     }
 
     /// Waits until this process holds the lease.
@@ -90,7 +71,7 @@ impl Election {
                 }
             }
             let more = random() as f64 / u64::MAX as f64 * JITTER;
-            sleep(self.terms.retry.mul_f64(1.0 + more)).await;
+            sleep(RETRY.mul_f64(1.0 + more)).await;
         }
         tracing::info!(lease = self.name, identity = self.identity, "acquired the leader lease");
     }
@@ -99,15 +80,15 @@ impl Election {
     pub async fn hold(&mut self) {
         let mut renewed = Instant::now();
         loop {
-            sleep(self.terms.retry).await;
-            let deadline = renewed + self.terms.renew_deadline;
+            sleep(RETRY).await;
+            let deadline = renewed + RENEW_DEADLINE;
             let why = match timeout_at(deadline, self.try_to_hold()).await {
                 Ok(Ok(true)) => {
                     renewed = Instant::now();
                     continue;
                 }
                 Ok(Ok(false)) => "another process holds it".to_owned(),
-                Ok(Err(error)) if Instant::now() + self.terms.retry < deadline => {
+                Ok(Err(error)) if Instant::now() + RETRY < deadline => {
                     tracing::warn!(lease = self.name, %error, "failed to renew the leader lease; retrying");
                     continue;
                 }
@@ -129,7 +110,7 @@ impl Election {
             (spec.acquire_time, spec.renew_time) = (Some(now.clone()), Some(now));
             leases.update::<Lease>(&self.name, "", &lease).await.map(drop)
         };
-        match tokio::time::timeout(self.terms.renew_deadline, released).await {
+        match tokio::time::timeout(RENEW_DEADLINE, released).await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => tracing::warn!(lease = self.name, %error, "failed to release the leader lease; it will expire"),
             Err(_) => tracing::warn!(lease = self.name, "failed to release the leader lease; it will expire"),
@@ -187,7 +168,7 @@ impl Election {
         lease.metadata.annotations.get_or_insert_default().extend(self.annotations.clone());
         lease.spec = Some(LeaseSpec {
             holder_identity: Some(self.identity.clone()),
-            lease_duration_seconds: i32::try_from(self.terms.duration.as_secs()).ok(),
+            lease_duration_seconds: i32::try_from(DURATION.as_secs()).ok(),
             lease_transitions: Some(transitions.unwrap_or(0)),
             acquire_time: Some(acquired.unwrap_or_else(|| time.clone())),
             renew_time: Some(time),
@@ -290,10 +271,10 @@ mod tests {
         // The first process dies.
         let died = Instant::now();
         second.acquire().await;
-        let (waited, terms) = (died.elapsed(), Terms::default());
-        assert!(waited + terms.retry >= terms.duration && waited <= terms.duration + terms.retry * 5, "{waited:?}");
+        let waited = died.elapsed();
+        assert!(waited + RETRY >= DURATION && waited <= DURATION + RETRY * 5, "{waited:?}");
         assert_eq!((server.spec("holderIdentity"), server.spec("leaseTransitions")), (json!(second.identity), json!(1)));
-        tokio::time::timeout(terms.renew_deadline, first.hold()).await.expect("whoever comes back late sees that it is another's");
+        tokio::time::timeout(RENEW_DEADLINE, first.hold()).await.expect("whoever comes back late sees that it is another's");
     }
 
     #[tokio::test(start_paused = true)]
@@ -320,6 +301,6 @@ mod tests {
         let stopped = seen.elapsed();
         server.away.store(false, Ordering::SeqCst);
         second.acquire().await;
-        assert!(stopped <= Terms::default().renew_deadline && seen.elapsed() >= Terms::default().duration, "{stopped:?}");
+        assert!(stopped <= RENEW_DEADLINE && seen.elapsed() >= DURATION, "{stopped:?}");
     }
 }

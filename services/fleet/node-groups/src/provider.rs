@@ -6,7 +6,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use wheelhouse_kinds::fleet::node_group::{Launch, NodeGroupSpec, Provider as Name, reason};
 use wheelhouse_kinds::fleet::{NodeGroup, tenant_of_namespace};
-pub(crate) use wheelhouse_tenant_types::offer::Registration;
+use wheelhouse_tenant_types::offer::Registration;
 
 use crate::cluster::Join;
 use crate::world::{ClusterSeen, Instance};

@@ -12,7 +12,7 @@ use wheelhouse_kinds::core::pod::state::{is_ready, phase};
 use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::Blocker;
 use wheelhouse_kinds::validation::{items, selects, text};
-pub(crate) use wheelhouse_schema::minor_number;
+use wheelhouse_schema::minor_number;
 
 use crate::cluster::Join;
 use crate::data::Holdings;

@@ -9,6 +9,7 @@ use async_trait::async_trait;
 use wheelhouse_base::{Clock, Timestamp};
 use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::{Blocker, Launch, NodeGroupSpec, reason};
+use wheelhouse_tenant_types::offer::Registration;
 
 use super::calls::{Call, Calls};
 use super::creation::{Creations, Order, Stage};
@@ -17,7 +18,7 @@ use super::program::Program;
 use super::protocol::{Description, Listed, Note, State};
 use super::verify::{lacks, verify};
 use crate::cluster::Join;
-use crate::provider::{Found, Mark, Owner, Provider, ProviderError, Registration, Shape};
+use crate::provider::{Found, Mark, Owner, Provider, ProviderError, Shape};
 use crate::user_data::{self, Source};
 use crate::well_known::{ARCH_LABEL, INSTANCE_TYPE_LABEL, ZONE_LABEL};
 use crate::world::{ClusterSeen, Instance, Phase};
