@@ -1,6 +1,5 @@
 //! Sockets: datagrams and streams, with limits on both.
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -75,15 +74,11 @@ pub fn serve_streams(tasks: &Tasks, listener: TcpListener, server: Arc<Server>) 
             owner.spawn("dns connection", async move {
                 let _permit = permit;
                 if let Err(error) = converse(stream, &server).await {
-                    log_broken(peer, &error);
+                    tracing::debug!(%peer, %error, "DNS connection failed");
                 }
             });
         }
     });
-}
-
-fn log_broken(peer: SocketAddr, error: &std::io::Error) {
-    tracing::debug!(%peer, %error, "DNS connection failed");
 }
 
 async fn converse(mut stream: TcpStream, server: &Server) -> std::io::Result<()> {

@@ -8,7 +8,7 @@ use std::fmt::Write;
 
 use crate::{Chain, Set};
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Patch {
     table: String,
     sets: BTreeMap<String, (&'static str, String)>,
@@ -23,15 +23,7 @@ pub struct Patch {
 
 impl Patch {
     pub fn new(table: &str) -> Self {
-        Self {
-            table: table.to_owned(),
-            sets: BTreeMap::new(),
-            chains: BTreeMap::new(),
-            removed_elements: BTreeSet::new(),
-            added_elements: BTreeMap::new(),
-            removed_chains: BTreeSet::new(),
-            removed_sets: BTreeMap::new(),
-        }
+        Self { table: table.to_owned(), ..Self::default() }
     }
 
     pub fn is_empty(&self) -> bool {

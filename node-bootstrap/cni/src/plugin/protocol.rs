@@ -37,7 +37,6 @@ pub struct NetworkConfig {
     pub runtime_config: RuntimeConfig,
     #[serde(rename = "cni.dev/valid-attachments")]
     pub valid_attachments: Option<Vec<Attachment>>,
-    pub prev_result: Option<Value>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
