@@ -36,6 +36,7 @@ const TENANT_API: Crate = Crate {
         ],
         // The operations.
         &[
+            "level",
             "versions",
             "time_to_live",
             "accounts",
