@@ -1,5 +1,6 @@
 //! HTTPS requests as any client may send them, by curl: one process for a whole table of them.
 
+use std::borrow::Borrow;
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::PathBuf;
@@ -123,6 +124,15 @@ impl Https {
 
     pub fn send(&self, request: &Request) -> Answer {
         self.send_all(std::slice::from_ref(request)).remove(0)
+    }
+
+    /// Sends JSON.
+    pub fn call(&self, method: &str, path: impl Into<String>, body: impl Borrow<Value>) -> Answer {
+        self.send(&Request::new(method, path, body.borrow().to_string()))
+    }
+
+    pub fn post(&self, path: impl Into<String>, body: impl Borrow<Value>) -> Answer {
+        self.call("POST", path, body)
     }
 
     pub fn get(&self, path: impl Into<String>) -> Answer {

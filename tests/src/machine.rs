@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use crate::process::Process;
+use crate::process::{Process, Spawned};
 use crate::service::{Service, binary, free_port, page};
 use crate::wait::until;
 
@@ -125,10 +125,7 @@ impl Machine {
 
     /// The power goes.
     pub fn kill(&mut self) {
-        if let Some(mut child) = self.child.take() {
-            let _ = child.kill();
-            let _ = child.wait();
-        }
+        drop(self.child.take().map(Spawned));
     }
 
     /// Kills the host and erases its disk. [`Self::join`] then installs it again.
@@ -205,10 +202,7 @@ impl Endpoint {
     }
 
     pub fn kill(&mut self) {
-        if let Some(mut child) = self.child.take() {
-            let _ = child.kill();
-            let _ = child.wait();
-        }
+        drop(self.child.take().map(Spawned));
     }
 }
 

@@ -1,5 +1,6 @@
 //! The service's processes: signals, and what Linux says about them.
 
+use std::ops::{Deref, DerefMut};
 use std::path::Path;
 use std::process::{Child, Command};
 use std::time::Duration;
@@ -84,7 +85,8 @@ impl Process {
 
     pub fn children(self) -> Vec<Self> {
         let parent = format!("PPid:\t{}", self.0);
-        let is_child = |pid: &u32| std::fs::read_to_string(format!("/proc/{pid}/status")).is_ok_and(|status| status.lines().any(|line| line == parent));
+        let is_child =
+            |pid: &u32| std::fs::read_to_string(format!("/proc/{pid}/status")).is_ok_and(|status| status.lines().any(|line| line == parent));
         let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
         entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).filter(is_child).map(Self).collect()
     }
@@ -152,6 +154,39 @@ impl Process {
         let (_, behind) = text.rsplit_once(')').context("a stat line without a name")?;
         let ticks: u32 = behind.split_whitespace().skip(11).take(2).filter_map(|field| field.parse::<u32>().ok()).sum();
         Ok(TICK * ticks)
+    }
+}
+
+/// A child that is killed and reaped when dropped.
+pub struct Spawned(pub Child);
+
+impl Deref for Spawned {
+    type Target = Child;
+
+    fn deref(&self) -> &Child {
+        &self.0
+    }
+}
+
+impl DerefMut for Spawned {
+    fn deref_mut(&mut self) -> &mut Child {
+        &mut self.0
+    }
+}
+
+impl Drop for Spawned {
+    fn drop(&mut self) {
+        let _already_dead = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+/// Resumes a stopped process when dropped, so that a failed test can stop its service.
+pub struct Resume(pub Process);
+
+impl Drop for Resume {
+    fn drop(&mut self) {
+        let _ = self.0.signal("CONT");
     }
 }
 

@@ -1,5 +1,6 @@
 //! A running service.
 
+use std::borrow::BorrowMut;
 use std::ffi::OsString;
 use std::io::{BufRead, BufReader};
 use std::net::{TcpListener, TcpStream};
@@ -12,7 +13,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::https::Https;
-use crate::process::Process;
+use crate::process::{Process, Spawned};
 use crate::wait::{observe, read_failed, until};
 
 /// A whole service starts within seconds on an idle machine; a test machine is not idle.
@@ -71,7 +72,7 @@ pub struct Kubectl {
 
 /// A command that goes on.
 pub struct Running {
-    child: Child,
+    child: Spawned,
     output: BufReader<ChildStdout>,
 }
 
@@ -91,13 +92,6 @@ impl Running {
     }
 }
 
-impl Drop for Running {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
 /// What a command answered.
 #[derive(Debug)]
 pub struct Ran {
@@ -107,6 +101,12 @@ pub struct Ran {
 }
 
 impl Ran {
+    /// Runs a command to its end.
+    pub fn of(mut command: impl BorrowMut<Command>) -> Self {
+        let command: &mut Command = command.borrow_mut();
+        Self::of_output(command.output().unwrap_or_else(|error| panic!("cannot run {}: {error}", command.get_program().display())))
+    }
+
     pub fn of_output(output: Output) -> Self {
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         let ran = Self { code: output.status.code().unwrap_or(-1), out: text(&output.stdout), err: text(&output.stderr) };
@@ -118,6 +118,11 @@ impl Ran {
     pub fn ok(self) -> String {
         assert_eq!(self.code, 0, "failed: {}{}", self.out, self.err);
         self.out
+    }
+
+    #[track_caller]
+    pub fn assert_refused(self, reason: &str) {
+        assert!(self.code != 0 && self.err.contains(reason), "expected {reason:?}: {}{}", self.out, self.err);
     }
 
     pub fn json(self) -> Value {
@@ -184,6 +189,17 @@ const DISK_RESERVE_MIB: &str = "64";
 /// Whether an object's condition of this type holds.
 pub fn holds(object: &Value, condition: &str) -> bool {
     object["status"]["conditions"].as_array().into_iter().flatten().any(|found| found["type"] == condition && found["status"] == "True")
+}
+
+/// Whether one of an object's conditions has this reason.
+pub fn has_reason(object: &Value, reason: &str) -> bool {
+    object["status"]["conditions"].as_array().into_iter().flatten().any(|condition| condition["reason"] == reason)
+}
+
+/// A field of a response; panics unless it is a string.
+#[track_caller]
+pub fn string(field: &Value) -> String {
+    field.as_str().expect("the field is a string").to_owned()
 }
 
 impl Service {
@@ -393,6 +409,22 @@ impl Tenant {
         Ran::of_output(self.command(args).output().expect("wheelhouse runs"))
     }
 
+    /// [`Self::run`] with the words of `line`.
+    pub fn cli(&self, line: &str) -> Ran {
+        self.run(&line.split(' ').collect::<Vec<_>>())
+    }
+
+    /// What `line` prints with `-o json`; panics if it fails.
+    pub fn json(&self, line: &str) -> Value {
+        self.cli(&format!("{line} -o json")).json()
+    }
+
+    /// Creates a cluster and waits until it is ready.
+    pub fn create_cluster(&self, name: &str) -> Kubectl {
+        self.run(&["cluster", "create", name, "--wait"]).ok();
+        self.kubectl(name)
+    }
+
     /// `wheelhouse` with this tenant's configuration and cache, and without standard input.
     pub fn command(&self, args: &[&str]) -> Command {
         let mut command = Command::new(binary("wheelhouse"));
@@ -496,7 +528,7 @@ impl Kubectl {
     pub fn start(&self, args: &[&str]) -> Running {
         let mut child = self.command(args).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("kubectl starts");
         let output = BufReader::new(child.stdout.take().expect("a piped output"));
-        Running { child, output }
+        Running { child: Spawned(child), output }
     }
 
     /// A kubectl with a terminal of its own, whose device is the first line that is answered.
@@ -510,7 +542,7 @@ impl Kubectl {
         // An input that ended would end the terminal's, too.
         let mut child = script.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("script starts");
         let output = BufReader::new(child.stdout.take().expect("a piped output"));
-        Running { child, output }
+        Running { child: Spawned(child), output }
     }
 
     /// `kubectl get -o json`; null if the server answers NotFound.

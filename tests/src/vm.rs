@@ -21,7 +21,7 @@ use std::time::Duration;
 use wheelhouse_local::link::{FIRST_MACHINE, Link};
 use wheelhouse_net::testing::Namespace;
 
-use crate::process::Process;
+use crate::process::{Process, Spawned};
 use crate::service::{Ran, binary};
 use crate::wait::{observe, until};
 
@@ -235,10 +235,7 @@ impl Vm {
 
     /// Ends the agent with SIGKILL; containerd and containers run on.
     pub fn kill_agent(&mut self) {
-        if let Some(mut child) = self.agent.take() {
-            let _ = child.kill();
-            let _ = child.wait();
-        }
+        drop(self.agent.take().map(Spawned));
     }
 
     pub fn agent(&self) -> Process {

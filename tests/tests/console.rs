@@ -4,11 +4,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use wheelhouse_tests::{Answer, Https, Process, Request, Service, Tenant, until};
+use wheelhouse_tests::identity::key_of;
+use wheelhouse_tests::{Answer, Https, Process, Request, Service, Spawned, Tenant, until};
 
 const SOON: Duration = Duration::from_secs(60);
 
@@ -79,10 +80,6 @@ impl Browser {
 fn token_in(answer: &Answer) -> Option<String> {
     let (_, rest) = answer.body.split_once(r#"name="idempotency-key" value=""#)?;
     Some(rest.split('"').next().unwrap_or_default().to_owned())
-}
-
-fn key_of(api: &Https) -> String {
-    api.headers.iter().find_map(|header| header.strip_prefix("Authorization: Bearer ")).expect("a tenant has a key").to_owned()
 }
 
 /// What is in the element with that id, of which there is one.
@@ -540,7 +537,7 @@ fn sessions_outlive_processes(service: &Service, api: &Https) {
 
 /// A second process of the tenant API beside the one that `up` runs.
 struct Another {
-    child: Child,
+    _child: Spawned,
     api: Https,
 }
 
@@ -552,14 +549,7 @@ impl Another {
         words[at + 1] = format!("127.0.0.1:{port}");
         let child = Command::new(&words[0]).args(&words[1..]).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn();
         let api = Https { address: format!("127.0.0.1:{port}"), ..api.clone() };
-        Self { child: child.expect("the API starts"), api }
-    }
-}
-
-impl Drop for Another {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        Self { _child: Spawned(child.expect("the API starts")), api }
     }
 }
 

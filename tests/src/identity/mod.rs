@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 pub use provider::{Provider, Reply, merged, server_certificate};
 pub use vault::{PublicIssuer, VAULT_AUDIENCE, Vault};
 
-use crate::{Answer, Https, Kubectl, Options, Request, Service, Tenant};
+use crate::{Answer, Https, Kubectl, Options, Request, Service, Tenant, string};
 
 /// Ends a wait that hangs; it is not a performance target.
 pub const SOON: Duration = Duration::from_secs(60);
@@ -65,7 +65,7 @@ impl Company {
     pub fn sign_up(&self, name: &str) -> Account {
         let tenant = self.service.tenant(name);
         let api = tenant.api();
-        let id = text(&api.get("/v1/tenants/me").json()["id"]);
+        let id = string(&api.get("/v1/tenants/me").json()["id"]);
         Account { audience: self.audience_of(&id), tenant, api, id, provider: self.provider.clone() }
     }
 
@@ -91,7 +91,7 @@ impl Account {
     }
 
     pub fn add_provider(&self, settings: &Value) -> Answer {
-        post(&self.api, "/v1/identity-providers", settings)
+        self.api.post("/v1/identity-providers", settings)
     }
 
     /// Gives `acme:<user>` a role. Returns the member's id.
@@ -105,7 +105,7 @@ impl Account {
     }
 
     pub fn add_member(&self, member: &Value) -> String {
-        text(&post(&self.api, "/v1/members", member).json()["id"])
+        string(&self.api.post("/v1/members", member).json()["id"])
     }
 
     pub fn remove_member(&self, id: &str) {
@@ -135,12 +135,12 @@ impl Account {
 
     /// The tenant API with the key of a new login. The user or a group must be a member.
     pub fn log_in(&self, user: &str, groups: &[&str]) -> Https {
-        self.api.with_bearer(&text(&self.exchange(&self.id_token(user, groups)).json()["access_token"]))
+        self.api.with_bearer(&string(&self.exchange(&self.id_token(user, groups)).json()["access_token"]))
     }
 
     /// The tenant API with a new key that has a role.
     pub fn key(&self, role: &str, clusters: &[&str]) -> Https {
-        self.api.with_bearer(&text(&post(&self.api, "/v1/api-keys", &json!({"role": role, "clusters": clusters})).json()["key"]))
+        self.api.with_bearer(&string(&self.api.post("/v1/api-keys", json!({"role": role, "clusters": clusters})).json()["key"]))
     }
 
     /// The command line with the key of `caller`.
@@ -155,20 +155,11 @@ impl Account {
 
     /// A new `whc_` token of `caller`.
     pub fn cluster_token(&self, caller: &Https, cluster: &str) -> String {
-        text(&post(caller, &format!("/v1/clusters/{cluster}/tokens"), &json!({})).json()["token"])
+        string(&caller.post(format!("/v1/clusters/{cluster}/tokens"), json!({})).json()["token"])
     }
 }
 
 /// The bearer token that `caller` sends.
 pub fn key_of(caller: &Https) -> String {
     caller.headers.iter().find_map(|header| header.strip_prefix("Authorization: Bearer ")).expect("the caller has a key").to_owned()
-}
-
-fn post(caller: &Https, path: &str, body: &Value) -> Answer {
-    caller.send(&Request::new("POST", path, body.to_string()))
-}
-
-#[track_caller]
-fn text(field: &Value) -> String {
-    field.as_str().expect("the response has the field").to_owned()
 }

@@ -2,12 +2,12 @@
 //! the settings of a service with a public issuer.
 
 use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use tempfile::TempDir;
 
 use super::{SOON, server_certificate};
-use crate::{Https, Options, Ran, free_port, until};
+use crate::{Https, Options, Ran, Spawned, free_port, until};
 
 /// The audience that [`Vault`] requires.
 pub const VAULT_AUDIENCE: &str = "vault";
@@ -20,10 +20,11 @@ pub struct PublicIssuer {
 
 /// A development server, which keeps everything in memory. Killed when dropped.
 pub struct Vault {
+    /// Dropped before its home.
+    _server: Option<Spawned>,
     program: PathBuf,
     home: TempDir,
     address: String,
-    server: Option<Child>,
 }
 
 impl PublicIssuer {
@@ -69,11 +70,11 @@ impl Vault {
     pub fn start() -> Option<Self> {
         let program = wheelhouse_test_support::installed("vault", &[])?;
         let home = tempfile::tempdir().expect("a temporary folder");
-        let mut vault = Self { program, home, address: format!("127.0.0.1:{}", free_port()), server: None };
+        let mut vault = Self { program, home, address: format!("127.0.0.1:{}", free_port()), _server: None };
         let listen = format!("-dev-listen-address={}", vault.address);
         let certificates = format!("-dev-tls-cert-dir={}", vault.home.path().display());
         let mut server = vault.command(&["server", "-dev-tls", &certificates, "-dev-no-store-token", "-dev-root-token-id=root", &listen]);
-        vault.server = Some(server.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("Vault starts"));
+        vault._server = Some(Spawned(server.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("Vault starts")));
         until("Vault is up", SOON, || (vault.run(&["token", "lookup"]).code == 0).then_some(()));
         vault.run(&["auth", "enable", "jwt"]).ok();
         Some(vault)
@@ -99,7 +100,7 @@ impl Vault {
     }
 
     fn run(&self, arguments: &[&str]) -> Ran {
-        Ran::of_output(self.command(arguments).env("VAULT_CACERT", self.https().ca).output().expect("vault runs"))
+        Ran::of(self.command(arguments).env("VAULT_CACERT", self.https().ca))
     }
 
     /// Inherits no variable, so that no proxy and no other Vault is used.
@@ -108,14 +109,5 @@ impl Vault {
         command.args(arguments).env_clear().stdin(Stdio::null());
         command.env("HOME", self.home.path()).env("VAULT_ADDR", format!("https://{}", self.address)).env("VAULT_TOKEN", "root");
         command
-    }
-}
-
-impl Drop for Vault {
-    fn drop(&mut self) {
-        if let Some(mut server) = self.server.take() {
-            let _ = server.kill();
-            let _ = server.wait();
-        }
     }
 }

@@ -10,5 +10,5 @@ pub use self::storage::{Storage, StorageFault};
 use crate::Ran;
 
 fn run(program: &str, arguments: &[&str]) {
-    Ran::of_output(Command::new(program).args(arguments).output().unwrap_or_else(|error| panic!("cannot run {program}: {error}"))).ok();
+    Ran::of(Command::new(program).args(arguments)).ok();
 }

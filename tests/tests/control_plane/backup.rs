@@ -8,27 +8,20 @@ use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use serde_json::{Value, json};
 use wheelhouse_tests::process::HOSTS;
-use wheelhouse_tests::{Ran, Service, Tenant, binary, until};
+use wheelhouse_tests::{Ran, Service, Spawned, Tenant, binary, until};
 
 const SOON: Duration = Duration::from_secs(90);
 const ANOTHER_USER: u32 = 65_534;
 
 /// A process that serves etcd's API. Killed when dropped.
 struct Server {
-    process: Child,
+    process: Spawned,
     address: String,
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
-    }
 }
 
 /// A folder that every user may write, with a copy of etcdctl.
@@ -49,14 +42,14 @@ impl Folder {
     }
 
     fn etcdctl(&self, server: &Server, arguments: &str) -> Ran {
-        run(self.command(arguments).args(["--endpoints", &server.address]))
+        Ran::of(self.command(arguments).args(["--endpoints", &server.address]))
     }
 
     /// Starts a server on a free port, and again if another test takes that port first.
     fn serve(&self, command: impl Fn(&str) -> Command) -> Server {
         let start = || {
             let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
-            Server { process: command(&address).current_dir(self.0.path()).stdout(Stdio::null()).spawn().unwrap(), address }
+            Server { process: Spawned(command(&address).current_dir(self.0.path()).stdout(Stdio::null()).spawn().unwrap()), address }
         };
         let mut server = start();
         until("the etcd API answers", SOON, || {
@@ -75,10 +68,6 @@ impl Folder {
             proxy
         })
     }
-}
-
-fn run(command: &mut Command) -> Ran {
-    Ran::of_output(command.output().unwrap())
 }
 
 const SNAPSHOT: &str = "/etcdserverpb.Maintenance/Snapshot";
@@ -117,8 +106,8 @@ fn a_snapshot_restores_in_etcd_and_is_authorized_and_audited() {
     assert!(event["user"]["username"].as_str().unwrap().starts_with("tenant:"), "{event}");
     assert_eq!((&event["verb"], &event["objectRef"]["resource"]), (&json!("list"), &json!("*")));
 
-    let revision = run(&mut folder.command("snapshot status demo.db --write-out=json")).json()["revision"].take();
-    run(&mut folder.command("snapshot restore demo.db --data-dir=restored")).ok();
+    let revision = Ran::of(folder.command("snapshot status demo.db --write-out=json")).json()["revision"].take();
+    Ran::of(folder.command("snapshot restore demo.db --data-dir=restored")).ok();
     let etcd = folder.serve(|address| {
         let mut etcd = Command::new(programs.join("etcd"));
         etcd.args(["--data-dir=restored", "--listen-peer-urls=http://127.0.0.1:0", "--log-level=error", "--unsafe-no-fsync"]);
@@ -136,7 +125,8 @@ fn a_snapshot_restores_in_etcd_and_is_authorized_and_audited() {
     }
 
     if rustix::process::geteuid().is_root() {
-        let as_another_user = |server: &Server, arguments| run(folder.command(arguments).args(["--endpoints", &server.address]).uid(ANOTHER_USER));
+        let as_another_user =
+            |server: &Server, arguments| Ran::of(folder.command(arguments).args(["--endpoints", &server.address]).uid(ANOTHER_USER));
         until("another user reads keys", SOON, || (as_another_user(&proxy, "get key").code == 0).then_some(()));
         until("another user is refused", SOON, || {
             as_another_user(&proxy, "snapshot save other.db").err.contains("--snapshots-for-all").then_some(())

@@ -25,8 +25,8 @@ fn backups_work_through_the_api_and_the_console() {
     let owner = Owner::new(service.tenant("owner"));
     let stranger = service.tenant("stranger").api();
     let web = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "web"}});
-    post(&owner.shop, "/api/v1/namespaces", web).json();
-    post(&owner.shop, "/api/v1/namespaces/web/configmaps", json!({"metadata": {"name": "settings"}})).json();
+    owner.shop.post("/api/v1/namespaces", web).json();
+    owner.shop.post("/api/v1/namespaces/web/configmaps", json!({"metadata": {"name": "settings"}})).json();
     let (blue, green) = (owner.set_colour("blue"), owner.set_colour("green"));
 
     bad_requests_are_refused_at_once(&owner);
@@ -53,7 +53,7 @@ fn bad_requests_are_refused_at_once(owner: &Owner) {
         ("", json!({"name": "copy", "from": {"cluster": "nothing"}}), 404, "nothing"),
         ("", json!({"name": "copy", "from": {"cluster": "shop"}, "network": {"podCIDR": "10.8.0.0/16"}}), 422, "network of its source"),
     ] {
-        assert_problem(&post(&owner.api, &format!("/v1/clusters{path}"), body), status, cause);
+        assert_problem(&owner.api.post(format!("/v1/clusters{path}"), body), status, cause);
     }
     let export = |query: &str| owner.api.get(format!("/v1/clusters/shop/backup/export?{query}"));
     assert_problem(&export("namespaces=web"), 400, "namespaces");
@@ -78,7 +78,7 @@ fn export_and_diff_show_the_past(owner: &Owner, blue: &str, green: &str) {
 }
 
 fn namespace_is_restored_after_a_preview(owner: &Owner, blue: &str, green: &str) {
-    let restore = |dry_run| post(&owner.api, "/v1/clusters/shop/backup/restore-objects", json!({"at": blue, "namespace": "web", "dryRun": dry_run}));
+    let restore = |dry_run| owner.api.post("/v1/clusters/shop/backup/restore-objects", json!({"at": blue, "namespace": "web", "dryRun": dry_run}));
     for (dry_run, colour) in [(true, "green"), (false, "blue")] {
         assert_eq!(named(&restore(dry_run).json()["objects"], "/name", "settings")["action"], "Update");
         assert_eq!(colour_in(&owner.shop), colour);
@@ -98,7 +98,7 @@ fn namespace_is_restored_after_a_preview(owner: &Owner, blue: &str, green: &str)
 }
 
 fn restore_in_place_runs_once(owner: &Owner, blue: &str, green: &str) {
-    let restore = |key: &str, at: &str| post(&with_key(&owner.api, key), "/v1/clusters/shop/restore", json!({"at": at}));
+    let restore = |key: &str, at: &str| with_key(&owner.api, key).post("/v1/clusters/shop/restore", json!({"at": at}));
     let started = restore("first", blue);
     assert_eq!((started.status, &started.json()["restore"]["phase"]), (202, &json!("Running")));
     assert_eq!(restore("first", blue).json()["restore"]["id"], started.json()["restore"]["id"]);
@@ -121,8 +121,8 @@ fn restore_in_place_runs_once(owner: &Owner, blue: &str, green: &str) {
 
 fn clone_is_held_until_released(owner: &Owner, blue: &str) {
     owner.patch("shop", json!({"suspended": true}));
-    assert_problem(&post(&owner.api, "/v1/clusters/shop/restore", json!({"at": blue})), 409, "suspended");
-    let clone = || post(&with_key(&owner.api, "clone"), "/v1/clusters", json!({"name": "copy", "from": {"cluster": "shop", "at": blue}})).json();
+    assert_problem(&owner.api.post("/v1/clusters/shop/restore", json!({"at": blue})), 409, "suspended");
+    let clone = || with_key(&owner.api, "clone").post("/v1/clusters", json!({"name": "copy", "from": {"cluster": "shop", "at": blue}})).json();
     let copy = clone();
     assert_eq!([&copy["held"], &copy["restore"]["phase"], &clone()["id"]], [&json!(true), &json!("Running"), &copy["id"]]);
     assert_eq!(owner.restored("copy")["phase"], "Succeeded");
@@ -151,7 +151,7 @@ fn account_kubeconfig_keeps_the_origin(owner: &Owner, service: &Service) {
         gateway.send(&Request::new("PATCH", &path, json!({"spec": {field: null}}).to_string())).json();
         assert!(!before.is_null() && stored() == before, "{name}: {field} was {before}");
     }
-    assert_eq!(post(&owner.api, "/v1/clusters/copy/release", json!({})).json()["held"], false);
+    assert_eq!(owner.api.post("/v1/clusters/copy/release", json!({})).json()["held"], false);
 }
 
 fn protection_blocks_every_deletion(owner: &Owner) {
@@ -187,14 +187,14 @@ fn deleted_cluster_is_undeleted_once(owner: &Owner, stranger: &Https, service: &
     let second = page(&format!("?limit=1&continue={}", first["continue"].as_str().expect("a token")));
     assert_eq!((&first["items"], second), (&json!([all["items"][0]]), json!({"items": [all["items"][1]]})));
     assert!(owner.console.get("/deleted-clusters?limit=1").body.contains("Next page"));
-    let undelete = |api: &Https, name: &str| post(&with_key(api, name), &format!("/v1/deleted-clusters/{shop}/undelete"), json!({"name": name}));
+    let undelete = |api: &Https, name: &str| with_key(api, name).post(format!("/v1/deleted-clusters/{shop}/undelete"), json!({"name": name}));
 
     assert_eq!((listed(stranger), Console::sign_in(stranger).get(&format!("/undelete?id={shop}")).status), (0, 404));
     assert_problem(&undelete(stranger, "taken"), 404, "not found");
     assert_problem(&undelete(&owner.api, "trial"), 409, "another name");
     quota(1);
     assert_problem(&undelete(&owner.api, "over"), 403, "cluster limit");
-    assert_problem(&post(&owner.api, "/v1/clusters", json!({"name": "over", "from": {"cluster": "trial"}})), 403, "cluster limit");
+    assert_problem(&owner.api.post("/v1/clusters", json!({"name": "over", "from": {"cluster": "trial"}})), 403, "cluster limit");
     quota(10);
 
     let answers = std::thread::scope(|scope| {
@@ -235,7 +235,7 @@ impl Owner {
 
     /// The Kubernetes API for the account's Cluster objects.
     fn gateway(&self) -> Https {
-        self.api.with_bearer(post(&self.api, "/v1/api-keys", json!({"scope": "kubernetes"})).json()["key"].as_str().expect("a key"))
+        self.api.with_bearer(self.api.post("/v1/api-keys", json!({"scope": "kubernetes"})).json()["key"].as_str().expect("a key"))
     }
 
     /// Returns the revision of the change.
@@ -249,10 +249,6 @@ impl Owner {
         let ended = |cluster: &Value| cluster["restore"]["phase"] != "Running" && cluster["state"] == "Ready";
         until("the restore ends", SOON, || Some(self.cluster(name)).filter(ended))["restore"].clone()
     }
-}
-
-fn post(client: &Https, path: &str, body: Value) -> Answer {
-    client.send(&Request::new("POST", path, body.to_string()))
 }
 
 fn with_key(api: &Https, key: &str) -> Https {

@@ -3,21 +3,13 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::process::{Child, Command};
+use std::process::Command;
 use std::time::Duration;
 
-use wheelhouse_tests::{Ran, Service, Terraform, binary, until};
+use wheelhouse_tests::{Ran, Service, Spawned, Terraform, binary, until};
 
 const SOON: Duration = Duration::from_secs(120);
 const TOFU_DRIVER: &str = "../tools/package/drivers/tofu";
-
-struct Controller(Child);
-
-impl Drop for Controller {
-    fn drop(&mut self) {
-        let _ = self.0.kill().and_then(|()| self.0.wait());
-    }
-}
 
 /// Copies the first code block of a language from a page of the manual.
 fn copy_block(page: &str, language: &str, to: &Path) {
@@ -54,7 +46,7 @@ fn the_manuals_driver_and_the_tofu_driver_pass_the_check() {
             fs::create_dir(home.path().join("machines")).unwrap();
             command.current_dir(home.path()).env("PATH", std::env::var_os("PATH").unwrap());
         }
-        let output = Ran::of_output(command.args(["check", driver]).output().unwrap()).ok();
+        let output = Ran::of(command.args(["check", driver])).ok();
         assert_eq!((output.lines().count(), machines(home.path()).len()), (8, 0), "{output}");
     }
 }
@@ -67,7 +59,7 @@ fn the_tofu_driver_lists_no_empty_address() {
     fs::create_dir(home.path().join("module")).unwrap();
     fs::write(machine.join("note"), r#""a note""#).unwrap();
     fs::write(machine.join("result"), r#"{"state": "running", "addresses": ["", "10.0.0.5", null]}"#).unwrap();
-    let listed = Ran::of_output(Command::new(TOFU_DRIVER).arg("list").env("DRIVER_DIR", home.path()).output().unwrap()).json();
+    let listed = Ran::of(Command::new(TOFU_DRIVER).arg("list").env("DRIVER_DIR", home.path())).json();
     assert_eq!(listed["machines"][0]["addresses"], serde_json::json!(["10.0.0.5"]));
 }
 
@@ -79,7 +71,7 @@ fn only_its_tenant_creates_rolls_and_deletes_a_drivers_group() {
     let [owner, stranger] = ["owner", "stranger"].map(|name| service.tenant(name));
     let account = owner.run(&["whoami", "-o", "json"]).json();
     command.args(["run", "lab", TOFU_DRIVER, "--join-address=192.0.2.2:6443", "--tenants", account["id"].as_str().unwrap(), "--kubeconfig"]);
-    let _controller = Controller(command.arg(service.data().join("host-a/credentials/node-groups.kubeconfig")).spawn().unwrap());
+    let _controller = Spawned(command.arg(service.data().join("host-a/credentials/node-groups.kubeconfig")).spawn().unwrap());
     owner.run(&["cluster", "create", "shop", "--wait=120s"]).ok();
     stranger.run(&["cluster", "create", "shop"]).ok();
     until("the provider is listed", SOON, || owner.run(&["node-group", "providers"]).ok().contains("small (2 CPUs, 4 GiB)").then_some(()));

@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::net::TcpListener;
 use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use aws_lc_rs::cipher::{AES_256, EncryptionContext, PaddedBlockEncryptingKey, UnboundCipherKey};
@@ -12,7 +12,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 use wheelhouse_access::token::{Issuer, SigningKey};
 use wheelhouse_schema::{protobuf, struct_catalog};
-use wheelhouse_tests::{Https, Ran, Request, Service, Tenant, binary, until};
+use wheelhouse_tests::{Https, Ran, Request, Service, Spawned, Tenant, binary, until};
 
 const SOON: Duration = Duration::from_secs(90);
 const ISSUER: &str = "https://old.example";
@@ -64,7 +64,7 @@ fn bad_files_create_nothing(old: &OldCluster, tenant: &Tenant) {
         assert!(refused.code == 1 && refused.err.contains(expected), "{arguments}: {refused:?}");
     }
     let keys = json!({"caCertificate": old.read("kubeadm/ca.crt"), "caKey": old.read("other/ca.key"), "serviceAccountKey": ""});
-    let refused = tenant.api().send(&Request::new("POST", "/v1/imports", json!({"name": "shop", "keys": keys}).to_string()));
+    let refused = tenant.api().post("/v1/imports", json!({"name": "shop", "keys": keys}));
     assert!(refused.status == 422 && refused.body.contains("keys.caKey"), "{refused:?}");
     assert_eq!(tenant.run(&["cluster", "list", "-o", "name"]).ok(), "");
 }
@@ -131,7 +131,7 @@ fn allocations_and_quotas_hold(tenant: &Tenant) {
         ("service clusterip a --tcp=80 --clusterip=10.100.0.7", "IP is already allocated"),
         ("secret generic another --namespace=shop", "exceeded quota"),
     ] {
-        let refused = run(kubectl.command(&["create"]).args(arguments.split(' ')));
+        let refused = Ran::of(kubectl.command(&["create"]).args(arguments.split(' ')));
         assert!(refused.err.contains(expected), "{arguments}: {refused:?}");
     }
 }
@@ -302,7 +302,7 @@ struct OldCluster {
 
 /// A process that serves etcd's API. Killed when dropped.
 struct Server {
-    process: Child,
+    process: Spawned,
     address: String,
 }
 
@@ -370,7 +370,7 @@ impl OldCluster {
     fn serve(&self, command: impl Fn(&str) -> Command) -> Server {
         let start = || {
             let address = TcpListener::bind("127.0.0.1:0").and_then(|listener| listener.local_addr()).expect("a free port").to_string();
-            Server { process: command(&address).current_dir(self.folder.path()).stdout(Stdio::null()).spawn().expect("a server"), address }
+            Server { process: Spawned(command(&address).current_dir(self.folder.path()).stdout(Stdio::null()).spawn().expect("a server")), address }
         };
         let mut server = start();
         until("the etcd API answers", SOON, || {
@@ -391,7 +391,7 @@ impl OldCluster {
     }
 
     fn openssl(&self, arguments: &str) -> String {
-        run(Command::new("openssl").args(arguments.split(' ')).current_dir(self.folder.path())).ok()
+        Ran::of(Command::new("openssl").args(arguments.split(' ')).current_dir(self.folder.path())).ok()
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -406,15 +406,4 @@ impl OldCluster {
         let path = self.path(name);
         path.parent().map_or(Ok(()), std::fs::create_dir_all).and_then(|()| std::fs::write(&path, content)).expect("a file");
     }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
-    }
-}
-
-fn run(command: &mut Command) -> Ran {
-    Ran::of_output(command.output().expect("the program runs"))
 }

@@ -12,7 +12,7 @@ const COMPARED_CASES: &str = "5000";
 fn run(program: &str, arguments: &[&str]) -> Ran {
     let mut command = Command::new(program);
     command.args(arguments).current_dir("..").env("PYTHONPATH", "tests:tools").stdin(Stdio::null());
-    let ran = Ran::of_output(command.output().expect("the program starts"));
+    let ran = Ran::of(&mut command);
     println!("{}{}", ran.out, ran.err);
     assert_eq!(ran.code, 0, "{program} {arguments:?} failed");
     ran

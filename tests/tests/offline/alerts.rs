@@ -8,5 +8,5 @@ use wheelhouse_tests::Ran;
 #[test]
 fn alerts_fire_before_a_disk_is_full_or_a_certificate_expires() {
     let Some(promtool) = installed("promtool", &[]) else { return };
-    Ran::of_output(Command::new(promtool).args(["test", "rules", "install/alerts.yaml"]).output().expect("promtool runs")).ok();
+    Ran::of(Command::new(promtool).args(["test", "rules", "install/alerts.yaml"])).ok();
 }

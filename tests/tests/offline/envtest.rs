@@ -1,7 +1,7 @@
 //! `wheelhouse envtest`, started as controller-runtime starts it, and around a command.
 
 use std::path::PathBuf;
-use std::process::{Child, Command};
+use std::process::Command;
 use std::time::Duration;
 
 use base64::Engine;
@@ -14,26 +14,13 @@ use wheelhouse_etcd::generated::etcdserverpb::PutRequest;
 use wheelhouse_etcd::generated::etcdserverpb::kv_client::KvClient;
 use wheelhouse_pki::{AltName, Authority, Leaf, SERVING_LIFE, Subject, Usage, Validity};
 use wheelhouse_tests::webhook::{Behaviour, Webhook};
-use wheelhouse_tests::{Answer, Https, Process, Ran, Request, binary, free_port, until};
+use wheelhouse_tests::{Answer, Https, Process, Ran, Request, Spawned, binary, free_port, until};
 
 const LIMIT: Duration = Duration::from_secs(60);
 const PODS: &str = "/api/v1/namespaces/default/pods";
 
 /// A home and working folder.
 struct Suite(TempDir);
-
-struct Program(Child);
-
-impl Drop for Program {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
-fn run(command: &mut Command) -> Ran {
-    Ran::of_output(command.output().expect("the program starts"))
-}
 
 impl Suite {
     fn new() -> Self {
@@ -47,7 +34,7 @@ impl Suite {
     }
 
     fn asset(&self, options: &str, name: &str) -> Command {
-        let mut command = Command::new(PathBuf::from(run(&mut self.envtest(options)).ok().trim_end()).join(name));
+        let mut command = Command::new(PathBuf::from(Ran::of(self.envtest(options)).ok().trim_end()).join(name));
         command.current_dir(&self.0);
         command
     }
@@ -59,7 +46,7 @@ impl Suite {
     }
 
     /// Passes controller-runtime's default flags and `flags`. Returns an administrator's client.
-    fn start(&self, options: &str, flags: &str) -> (Program, Https) {
+    fn start(&self, options: &str, flags: &str) -> (Spawned, Https) {
         let validity = Validity::lasting(SystemClock.now(), SERVING_LIFE);
         let authority = Authority::create("suite", validity).expect("a CA");
         let subject = Subject::new("admin", &["system:masters"]);
@@ -76,16 +63,12 @@ impl Suite {
             --service-account-issuer=https://127.0.0.1:{port}/ --service-account-key-file=ca.crt
             --service-account-signing-key-file=ca.key --service-cluster-ip-range=10.0.0.0/24 {flags}"
         );
-        let server = Program(command.args(flags.split_whitespace()).spawn().expect("the script starts"));
+        let server = Spawned(command.args(flags.split_whitespace()).spawn().expect("the script starts"));
         let admin =
             Https { address: format!("127.0.0.1:{port}"), server_name: "localhost".into(), ca, certificate, headers: Vec::new(), http2: true };
         until("the server is healthy", LIMIT, || (admin.get("/healthz").status == 200).then_some(()));
         (server, admin)
     }
-}
-
-fn post(client: &Https, path: &str, object: Value) -> Answer {
-    client.send(&Request::new("POST", path, object.to_string()))
 }
 
 fn named(name: &str) -> Value {
@@ -101,7 +84,7 @@ fn a_second_service_range_gives_services_both_families() {
     let suite = Suite::new();
     let (_server, admin) = suite.start("", "--service-cluster-ip-range=10.0.0.0/24,fd00:96::/112");
     let service = json!({"metadata": {"name": "a"}, "spec": {"ports": [{"port": 80}], "ipFamilyPolicy": "RequireDualStack"}});
-    let spec = post(&admin, "/api/v1/namespaces/default/services", service).json()["spec"].take();
+    let spec = admin.post("/api/v1/namespaces/default/services", service).json()["spec"].take();
     assert!(spec["clusterIPs"][1].as_str().is_some_and(|address| address.starts_with("fd00:96::")), "{spec}");
 }
 
@@ -111,12 +94,12 @@ fn the_default_flags_give_rbac_tokens_and_webhooks_on_loopback() {
     let (mut server, admin) = suite.start("--version 1.35.x", "");
     assert_eq!(admin.get("/version").json()["minor"], "35");
     assert_eq!(admin.anonymous().get("/healthz").status, 200);
-    assert_eq!(post(&admin, PODS, pod()).json()["spec"]["serviceAccountName"], Value::Null);
+    assert_eq!(admin.post(PODS, pod()).json()["spec"]["serviceAccountName"], Value::Null);
 
     // No controller has created this account.
     let accounts = "/api/v1/namespaces/default/serviceaccounts";
-    assert_eq!(post(&admin, accounts, named("default")).status, 201);
-    let token = post(&admin, &format!("{accounts}/default/token"), json!({"spec": {}})).json();
+    assert_eq!(admin.post(accounts, named("default")).status, 201);
+    let token = admin.post(format!("{accounts}/default/token"), json!({"spec": {}})).json();
     assert_eq!(admin.with_bearer(token["status"]["token"].as_str().unwrap()).get(PODS).status, 403);
 
     let webhook = Webhook::start();
@@ -126,8 +109,8 @@ fn the_default_flags_give_rbac_tokens_and_webhooks_on_loopback() {
         "clientConfig": {"url": webhook.url("deny"), "caBundle": STANDARD.encode(webhook.ca())},
         "rules": [{"apiGroups": [""], "apiVersions": ["v1"], "resources": ["pods"], "operations": ["CREATE"]}],
     }]});
-    assert_eq!(post(&admin, "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations", configuration).status, 201);
-    let refusal = post(&admin, PODS, pod()).body;
+    assert_eq!(admin.post("/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations", configuration).status, 201);
+    let refusal = admin.post(PODS, pod()).body;
     assert!(refusal.contains("denied the request: no pods"), "{refusal}");
 
     let counts_tokens = || admin.get("/metrics").body.contains(r#"subresource="token""#);
@@ -135,8 +118,8 @@ fn the_default_flags_give_rbac_tokens_and_webhooks_on_loopback() {
     assert_eq!(admin.send(&Request::new("DELETE", "/metrics", "")).status, 200);
     assert!(!counts_tokens());
 
-    Process::of_child(&server.0).signal("TERM").unwrap();
-    assert!(server.0.wait().unwrap().success());
+    Process::of_child(&server).signal("TERM").unwrap();
+    assert!(server.wait().unwrap().success());
 }
 
 #[test]
@@ -149,11 +132,11 @@ fn a_suite_chooses_plugins_static_tokens_an_authorizer_and_an_audit_log() {
         --runtime-config=apps/v1=true,resource.k8s.io/v1beta2=true --audit-log-format=json";
     let (_server, admin) = suite.start("--enable-admission-plugins ServiceAccount --disable-admission-plugins TaintNodesByCondition", flags);
     let tester = admin.with_bearer("secret");
-    assert_eq!(post(&tester, "/api/v1/namespaces/absent/configmaps", named("a")).status, 201);
-    assert_eq!(post(&tester, "/api/v1/nodes", named("a")).json()["spec"]["taints"], Value::Null);
-    assert!(post(&tester, PODS, pod()).body.contains("error looking up service account"));
+    assert_eq!(tester.post("/api/v1/namespaces/absent/configmaps", named("a")).status, 201);
+    assert_eq!(tester.post("/api/v1/nodes", named("a")).json()["spec"]["taints"], Value::Null);
+    assert!(tester.post(PODS, pod()).body.contains("error looking up service account"));
     assert_eq!([admin.with_bearer("wrong"), admin.anonymous()].map(|client| client.get(PODS).status), [401, 401]);
-    let review = post(&admin, "/apis/authentication.k8s.io/v1/tokenreviews", json!({"spec": {"token": "secret"}})).json();
+    let review = admin.post("/apis/authentication.k8s.io/v1/tokenreviews", json!({"spec": {"token": "secret"}})).json();
     assert_eq!(review["status"]["user"], json!({"username": "tester", "uid": "7", "groups": ["a", "b", "system:authenticated"]}));
     let log = std::fs::read_to_string(suite.0.path().join("log")).unwrap();
     assert!(log.contains("/absent/configmaps") && !log.contains("tokenreviews"), "{log}");
@@ -173,11 +156,11 @@ fn the_flags_of_public_suites_have_their_effect() {
     let status = |path: &str| admin.get(format!("/apis/{path}")).status;
     assert_eq!(["resource.k8s.io/v1", "resource.k8s.io/v1alpha3", "batch/v1/cronjobs", "batch/v1/jobs"].map(status), [404, 404, 404, 200]);
     assert!(!admin.get("/apis").body.contains("resource.k8s.io"));
-    assert_eq!(post(&admin, PODS, pod()).status, 201);
+    assert_eq!(admin.post(PODS, pod()).status, 201);
     let published = admin.get("/api/v1/namespaces/kube-system/configmaps/extension-apiserver-authentication").json()["data"].take();
     assert_eq!(published["requestheader-allowed-names"], r#"["a","b"]"#);
     assert_eq!(published["requestheader-client-ca-file"], std::fs::read_to_string(&admin.ca).unwrap());
-    assert!(run(suite.asset("--version 1.35", "kube-apiserver").arg("--version")).ok().starts_with("Kubernetes v1.35."));
+    assert!(Ran::of(suite.asset("--version 1.35", "kube-apiserver").arg("--version")).ok().starts_with("Kubernetes v1.35."));
 }
 
 #[test]
@@ -188,10 +171,10 @@ fn with_the_plugin_an_owner_reference_needs_the_rights_of_the_garbage_collector(
     let grant = |name: &str, group: &str, resource: &str, verbs: &[&str]| {
         let (path, rule) =
             ("/apis/rbac.authorization.k8s.io/v1/namespaces/default", json!({"apiGroups": [group], "resources": [resource], "verbs": verbs}));
-        assert_eq!(post(&admin, &format!("{path}/roles"), json!({"metadata": {"name": name}, "rules": [rule]})).status, 201);
+        assert_eq!(admin.post(format!("{path}/roles"), json!({"metadata": {"name": name}, "rules": [rule]})).status, 201);
         let binding =
             json!({"metadata": {"name": name}, "roleRef": {"kind": "Role", "name": name}, "subjects": [{"kind": "User", "name": "operator"}]});
-        assert_eq!(post(&admin, &format!("{path}/rolebindings"), binding).status, 201);
+        assert_eq!(admin.post(format!("{path}/rolebindings"), binding).status, 201);
     };
     let owned = |name: &str, kind: &str, blocks: bool| {
         let owner = json!({"apiVersion": "apps/v1", "kind": kind, "name": "web", "uid": "1", "blockOwnerDeletion": blocks});
@@ -201,12 +184,12 @@ fn with_the_plugin_an_owner_reference_needs_the_rights_of_the_garbage_collector(
     let put = |object: Value| operator.send(&Request::new("PUT", format!("{maps}/a"), object.to_string()));
     let assert_refused = |answer: Answer, cause: &str| assert!(answer.status == 403 && answer.body.contains(cause), "{}", answer.body);
     grant("write", "", "configmaps", &["create", "update"]);
-    assert_eq!(post(&operator, maps, owned("a", "Deployment", false)).status, 201);
+    assert_eq!(operator.post(maps, owned("a", "Deployment", false)).status, 201);
     assert_eq!(put(owned("a", "Deployment", false)).status, 200);
     assert_refused(put(named("a")), "cannot set an ownerRef on a resource you can't delete");
-    assert_refused(post(&operator, maps, owned("b", "Deployment", true)), "a resource you can't set finalizers on");
-    assert_refused(post(&operator, maps, owned("b", "Unknown", true)), "cannot find RESTMapping for APIVersion apps/v1 Kind Unknown");
-    assert_eq!(post(&admin, maps, owned("c", "Unknown", true)).status, 201);
+    assert_refused(operator.post(maps, owned("b", "Deployment", true)), "a resource you can't set finalizers on");
+    assert_refused(operator.post(maps, owned("b", "Unknown", true)), "cannot find RESTMapping for APIVersion apps/v1 Kind Unknown");
+    assert_eq!(admin.post(maps, owned("c", "Unknown", true)).status, 201);
     grant("delete", "", "configmaps", &["delete"]);
     grant("block", "apps", "deployments/finalizers", &["update"]);
     assert_eq!(put(owned("a", "Deployment", true)).status, 200);
@@ -229,7 +212,7 @@ fn websockets_and_api_services_work_without_the_metrics_of_nodes() {
     let (_server, admin) = suite.start("", "");
     let spec = json!({"group": "a.example.com", "version": "v1", "groupPriorityMinimum": 20000, "versionPriority": 1, "service": {"namespace": "a", "name": "a"}});
     assert_eq!(
-        post(&admin, "/apis/apiregistration.k8s.io/v1/apiservices", json!({"metadata": {"name": "v1.a.example.com"}, "spec": spec})).status,
+        admin.post("/apis/apiregistration.k8s.io/v1/apiservices", json!({"metadata": {"name": "v1.a.example.com"}, "spec": spec})).status,
         201
     );
     let groups = admin.get("/apis").json()["groups"].take();
@@ -239,18 +222,18 @@ fn websockets_and_api_services_work_without_the_metrics_of_nodes() {
     let flags = "-s --http1.1 --noproxy * --max-time 30 --cacert ca.crt --cert apiserver.crt --key apiserver.key -o events -w %{http_code}
         -H Connection:Upgrade -H Upgrade:websocket -H Sec-WebSocket-Version:13 -H Sec-WebSocket-Key:AAAAAAAAAAAAAAAAAAAAAA==";
     let url = format!("https://{}{PODS}?watch=true&timeoutSeconds=1", admin.address.replace("127.0.0.1", "localhost"));
-    assert_eq!(run(Command::new("curl").current_dir(&suite.0).args(flags.split_whitespace()).arg(url)).out, "101");
+    assert_eq!(Ran::of(Command::new("curl").current_dir(&suite.0).args(flags.split_whitespace()).arg(url)).out, "101");
 }
 
 #[test]
 fn cleanup_deletes_a_namespace_with_a_claim_and_an_object_without_its_owner() {
     let suite = Suite::new();
     let (_server, admin) = suite.start("--controllers cleanup", "");
-    let uid = post(&admin, "/api/v1/namespaces", named("a")).json()["metadata"]["uid"].clone();
+    let uid = admin.post("/api/v1/namespaces", named("a")).json()["metadata"]["uid"].clone();
     let claim = json!({"metadata": {"name": "a"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}});
-    assert_eq!(post(&admin, "/api/v1/namespaces/a/persistentvolumeclaims", claim).status, 201);
+    assert_eq!(admin.post("/api/v1/namespaces/a/persistentvolumeclaims", claim).status, 201);
     let owned = json!({"metadata": {"name": "a", "ownerReferences": [{"apiVersion": "v1", "kind": "Namespace", "name": "a", "uid": uid}]}});
-    assert_eq!(post(&admin, "/api/v1/nodes", owned).status, 201);
+    assert_eq!(admin.post("/api/v1/nodes", owned).status, 201);
     assert_eq!(admin.send(&Request::new("DELETE", "/api/v1/namespaces/a", "")).status, 200);
     until("the namespace and its dependent are gone", LIMIT, || (admin.get("/api/v1/nodes/a").status == 404).then_some(()));
 }
@@ -269,21 +252,21 @@ END
         printf %s "$KUBECONFIG"
         exit 7"#;
     let suite = Suite::new();
-    let ran = run(suite.envtest("--controllers all -- sh -c").arg(script));
+    let ran = Ran::of(suite.envtest("--controllers all -- sh -c").arg(script));
     assert_eq!(ran.code, 7, "{ran:?}");
     assert!(ran.out.starts_with('/') && !PathBuf::from(ran.out).exists());
-    assert_eq!(run(suite.envtest("-- sh -c").arg("kill $PPID; exec sleep 60")).code, 143);
+    assert_eq!(Ran::of(suite.envtest("-- sh -c").arg("kill $PPID; exec sleep 60")).code, 143);
 }
 
 #[test]
 fn etcd_answers_its_health_check_and_all_assets_have_help() {
     let suite = Suite::new();
     for name in ["etcd", "kube-apiserver", "kubectl"] {
-        assert!(!run(suite.asset("", name).arg("--help")).ok().contains("--insecure-port"));
+        assert!(!Ran::of(suite.asset("", name).arg("--help")).ok().contains("--insecure-port"));
     }
     let url = format!("http://127.0.0.1:{}", free_port());
-    let _etcd = Program(suite.asset("", "etcd").args(["--data-dir=.", &format!("--listen-client-urls={url}")]).spawn().unwrap());
-    let health = || run(Command::new("curl").args(["-sf", "--noproxy", "*", &format!("{url}/health")]));
+    let _etcd = Spawned(suite.asset("", "etcd").args(["--data-dir=.", &format!("--listen-client-urls={url}")]).spawn().unwrap());
+    let health = || Ran::of(Command::new("curl").args(["-sf", "--noproxy", "*", &format!("{url}/health")]));
     until("etcd is healthy", LIMIT, || (health().out == r#"{"health":"true"}"#).then_some(()));
 }
 
@@ -311,11 +294,11 @@ fn a_setting_that_cannot_be_applied_is_named_in_one_line() {
         ("--token-auth-file=junk", "line 1"),
         ("--client-ca-file=junk", "no certificate"),
     ] {
-        let ran = run(suite.asset("", "kube-apiserver").args(["--secure-port=0", flag]));
+        let ran = Ran::of(suite.asset("", "kube-apiserver").args(["--secure-port=0", flag]));
         assert!(ran.code == 2 && ran.err.contains(named) && ran.err.lines().count() == 1, "{flag}: {ran:?}");
     }
     for option in ["--controllers=typo", "--disable-admission-plugins=typo", "--version=typo"] {
-        let ran = run(&mut suite.envtest(option));
+        let ran = Ran::of(suite.envtest(option));
         assert!(ran.code == 2 && ran.err.contains("typo"), "{ran:?}");
     }
 }

@@ -2,10 +2,11 @@
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::PathBuf;
-use std::process::{Child, ChildStdout, Command, Stdio};
+use std::process::{ChildStdout, Command, Stdio};
 
 use anyhow::{Context, Result, bail, ensure};
 use serde::Deserialize;
+use wheelhouse_tests::Spawned;
 
 use crate::peers;
 
@@ -14,7 +15,7 @@ const PROGRAM: &str = "WHEELHOUSE_LOAD";
 
 /// The running client. Its connections and simulated nodes last until it is dropped.
 pub struct GoLoad {
-    child: Child,
+    child: Spawned,
     output: BufReader<ChildStdout>,
 }
 
@@ -62,7 +63,7 @@ impl GoLoad {
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut child = command.spawn().with_context(|| format!("failed to start {}", command.get_program().display()))?;
         let output = BufReader::new(child.stdout.take().expect("it is piped"));
-        Ok(Self { child, output })
+        Ok(Self { child: Spawned(child), output })
     }
 
     /// Fails if the step does not reach its end. Requests may have failed on the way.
@@ -94,12 +95,5 @@ impl Step {
     /// Describes the failed requests and broken watches, if there were any.
     pub fn flaw(&self) -> Option<String> {
         (self.failures > 0).then(|| format!("{} failures in {}: {}", self.failures, self.name, self.first_failures.join("; ")))
-    }
-}
-
-impl Drop for GoLoad {
-    fn drop(&mut self) {
-        let _already_dead = self.child.kill();
-        let _ = self.child.wait();
     }
 }

@@ -1,15 +1,15 @@
 //! Servers that are measured beside each other: several processes with a folder, killed when dropped.
 
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result};
 use tempfile::TempDir;
-use wheelhouse_tests::{Process, free_port};
+use wheelhouse_tests::{Process, Spawned, free_port};
 
 /// As many members of one kind as were asked for, with nothing in them.
 pub struct Servers {
-    processes: Vec<Child>,
+    processes: Vec<Spawned>,
     addresses: Vec<String>,
     _data: TempDir,
 }
@@ -66,7 +66,7 @@ impl Servers {
         for own in &places {
             let mut command = Command::new(&program);
             command.args(arguments(own, &places)).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-            server.processes.push(command.spawn().with_context(|| format!("{} does not start", program.display()))?);
+            server.processes.push(Spawned(command.spawn().with_context(|| format!("{} does not start", program.display()))?));
             server.addresses.push(own.client.clone());
         }
         Ok(server)
@@ -78,16 +78,7 @@ impl Servers {
     }
 
     pub fn processes(&self) -> impl Iterator<Item = Process> {
-        self.processes.iter().map(Process::of_child)
-    }
-}
-
-impl Drop for Servers {
-    fn drop(&mut self) {
-        for process in &mut self.processes {
-            let _already_dead = process.kill();
-            let _ = process.wait();
-        }
+        self.processes.iter().map(|child| Process::of_child(child))
     }
 }
 

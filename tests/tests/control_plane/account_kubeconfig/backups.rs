@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use wheelhouse_tests::Kubectl;
 
-use super::{Account, assert_refused, manifest};
+use super::{Account, manifest};
 
 /// A foreign id in `origin` would open another tenant's archive.
 pub fn origin_and_restore_cannot_be_set(owner: &Account, operator: &Kubectl) {
@@ -11,14 +11,14 @@ pub fn origin_and_restore_cannot_be_set(owner: &Account, operator: &Kubectl) {
     let origin = json!({"kind": "Recovery", "sourceID": "c-aaaaaaaaaa"});
     for (field, value) in [("origin", origin), ("restore", json!({"id": "a", "at": "latest"})), ("held", json!(true))] {
         for command in [&["create"][..], &["apply", "--server-side"]] {
-            assert_refused(owner.send(command, &manifest("Cluster", "new", json!({field: value}))), field);
+            owner.send(command, &manifest("Cluster", "new", json!({field: value}))).assert_refused(field);
         }
         for command in [&["replace"][..], &["apply"], &["apply", "--server-side", "--force-conflicts"]] {
-            assert_refused(owner.send(command, &manifest("Cluster", "shop", json!({field: value}))), field);
+            owner.send(command, &manifest("Cluster", "shop", json!({field: value}))).assert_refused(field);
         }
         let patch = |kind: &str, body: Value| kubectl.run(&["patch", "cluster", "shop", "--type", kind, "-p", &body.to_string()]);
-        assert_refused(patch("merge", json!({"spec": {field: value}})), field);
-        assert_refused(patch("json", json!([{"op": "add", "path": format!("/spec/{field}"), "value": value}])), field);
+        patch("merge", json!({"spec": {field: value}})).assert_refused(field);
+        patch("json", json!([{"op": "add", "path": format!("/spec/{field}"), "value": value}])).assert_refused(field);
         assert_ne!(patch("strategic", json!({"spec": {field: value}})).code, 0);
         assert_eq!(operator.object(&["cluster", "shop", "-n", &owner.namespace])["spec"][field], Value::Null);
     }
@@ -31,7 +31,7 @@ pub fn deletion_protection_holds_until_it_is_turned_off(owner: &Account) {
     owner.send(&["replace"], &shop(json!({"replicas": 3}))).ok();
     assert!(is_protected(), "a manifest that omits the field keeps it");
     for flag in ["--dry-run=server", "--force", "--cascade=foreground"] {
-        assert_refused(owner.kubectl.run(&["delete", "cluster", "shop", flag]), "deletion protection");
+        owner.kubectl.run(&["delete", "cluster", "shop", flag]).assert_refused("deletion protection");
     }
     owner.send(&["replace"], &shop(json!({"replicas": 3, "deletionProtection": false}))).ok();
     assert!(!is_protected());

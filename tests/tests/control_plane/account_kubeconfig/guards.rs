@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use wheelhouse_tests::{Https, Kubectl, Request};
 
-use super::{Account, OBJECTS, assert_refused, manifest, workers};
+use super::{Account, OBJECTS, manifest, workers};
 
 const ROUTER: &str = include_str!("../../../../tenant-api/src/kubernetes/mod.rs");
 
@@ -52,7 +52,7 @@ pub fn every_route_is_isolated(owner: &Account, stranger: &Account) {
             assert_status(&owner.https, &request(format!("{path}%2Fstatus")), 404);
         }
     }
-    assert_refused(stranger.send(&["create"], &workers(1)), "not found");
+    stranger.send(&["create"], &workers(1)).assert_refused("not found");
     for kind in ["accountsettings", "apikeys", "tenants", "hosts", "controlplanereplicas"] {
         assert_status(&owner.https, &Request::get(format!("{OBJECTS}/{kind}")), 404);
     }
@@ -64,12 +64,12 @@ pub fn every_route_is_isolated(owner: &Account, stranger: &Account) {
 }
 
 pub fn quotas_and_validation_apply(owner: &Account, operator: &Kubectl) {
-    assert_refused(owner.send(&["create"], &manifest("Cluster", "one", json!({"replicas": 1}))), "Unsupported value");
+    owner.send(&["create"], &manifest("Cluster", "one", json!({"replicas": 1}))).assert_refused("Unsupported value");
     let tenant = owner.namespace.trim_start_matches("tenant-");
     operator.run(&["patch", "tenant", tenant, "--type=merge", "-p", r#"{"spec":{"quota":{"clusters":1}}}"#]).ok();
     for command in [&["apply"][..], &["apply", "--server-side"]] {
-        assert_refused(owner.send(command, &manifest("Cluster", "second", json!({}))), "exceeded quota");
-        assert_refused(owner.send(command, &workers(21)), "exceeded quota");
+        owner.send(command, &manifest("Cluster", "second", json!({}))).assert_refused("exceeded quota");
+        owner.send(command, &workers(21)).assert_refused("exceeded quota");
     }
 }
 
@@ -93,7 +93,7 @@ pub fn service_fields_are_protected(owner: &Account, operator: &Kubectl) {
     ] {
         let mut object = manifest("Cluster", "shop", json!({}));
         object[section][field] = value;
-        assert_refused(owner.send(&["apply", "--server-side", "--force-conflicts"], &object), field);
+        owner.send(&["apply", "--server-side", "--force-conflicts"], &object).assert_refused(field);
         assert_status(&owner.https, &Request::new("POST", format!("{OBJECTS}/clusters"), object.to_string()), code);
         assert_status(&owner.https, &Request::new("PATCH", &path, object.to_string()), code);
         object["metadata"]["resourceVersion"] = "5".into();
@@ -111,7 +111,7 @@ pub fn service_fields_are_protected(owner: &Account, operator: &Kubectl) {
     });
     owner.https.send(&patch(json!({"metadata": {"managedFields": [claim]}}))).json();
     let shop = manifest("Cluster", "shop", json!({"replicas": 3}));
-    assert_refused(owner.send(&["apply", "--server-side", "--field-manager=mine"], &shop), "fields that the service manages");
+    owner.send(&["apply", "--server-side", "--field-manager=mine"], &shop).assert_refused("fields that the service manages");
     assert_eq!(stored(), before);
 }
 

@@ -45,11 +45,6 @@ fn workers(max: u32) -> Value {
     manifest("NodeGroup", "shop.workers", json!({"clusterRef": "shop", "instanceTypes": ["t3.micro"], "max": max}))
 }
 
-#[track_caller]
-fn assert_refused(ran: Ran, reason: &str) {
-    assert!(ran.code != 0 && ran.err.contains(reason), "expected {reason:?}: {}{}", ran.out, ran.err);
-}
-
 #[test]
 fn an_account_kubeconfig_manages_only_its_own_objects() {
     let service = Service::start();
@@ -74,7 +69,7 @@ fn apply_creates_and_updates(owner: &Account) {
         let result = owner.send(&["apply", "--server-side", "--dry-run=server", "-o", "json"], object).json();
         assert_eq!(result["metadata"]["resourceVersion"], Value::Null, "only an existing object has a version");
     }
-    assert_refused(owner.send(&["apply"], &workers(2)), "create it first");
+    owner.send(&["apply"], &workers(2)).assert_refused("create it first");
     owner.send(&["apply"], &json!({"apiVersion": "v1", "kind": "List", "items": [shop]})).ok();
     owner.send(&["apply", "--server-side"], &workers(2)).ok();
     kubectl.run(&["wait", "cluster/shop", "--for=condition=Ready", "--timeout=2m"]).ok();
@@ -85,13 +80,13 @@ fn apply_creates_and_updates(owner: &Account) {
     assert!(managers.contains("kubectl") && !managers.contains("client-side"), "{managers}");
     owner.send(&["apply"], &shop).ok();
     assert_eq!(owner.send(&["diff", "--server-side"], &workers(2)).ok(), "");
-    assert_refused(owner.send(&["apply", "--server-side", "--field-manager=other"], &workers(3)), "conflict");
+    owner.send(&["apply", "--server-side", "--field-manager=other"], &workers(3)).assert_refused("conflict");
     owner.send(&["apply", "--server-side"], &workers(3)).ok();
 
     let mut group = kubectl.object(&["ng", "shop.workers"]);
     group["spec"]["desired"] = 2.into();
     owner.send(&["replace"], &group).ok();
-    assert_refused(owner.send(&["replace"], &group), "has been modified");
+    owner.send(&["replace"], &group).assert_refused("has been modified");
     let group = owner.tenant.api().get("/v1/clusters/shop/node-groups/workers").json();
     assert_eq!((&group["desired"], &group["max"]), (&json!(2), &json!(3)));
     let table = kubectl.run(&["get", "all", "-A", "--field-selector=metadata.namespace=default"]).ok();
@@ -108,7 +103,7 @@ fn revoking_ends_a_watch(owner: &Account) {
     let api = owner.tenant.api();
     let keys = api.get("/v1/api-keys").json();
     let full = keys["items"].as_array().into_iter().flatten().find(|key| key["scope"] == "account").and_then(|key| key["id"].as_str());
-    assert_refused(owner.tenant.run(&["api-key", "revoke", full.expect("a full key")]), "last API key");
+    owner.tenant.run(&["api-key", "revoke", full.expect("a full key")]).assert_refused("last API key");
 
     let mut watch = owner.kubectl.start(&["get", "ng", "--watch", "--no-headers"]);
     assert!(watch.line().contains("0/2"));
@@ -122,7 +117,7 @@ fn revoking_ends_a_watch(owner: &Account) {
 
 fn deleting_a_cluster_deletes_its_groups(owner: &Account) {
     let kubectl = &owner.kubectl;
-    assert_refused(kubectl.run(&["delete", "cluster", "shop", "--cascade=orphan"]), "cannot orphan");
+    kubectl.run(&["delete", "cluster", "shop", "--cascade=orphan"]).assert_refused("cannot orphan");
     kubectl.run(&["delete", "cluster", "shop", "--dry-run=server"]).ok();
     assert_eq!(kubectl.run(&["get", "cluster", "shop", "-o", "jsonpath={.metadata.deletionTimestamp}"]).ok(), "");
     kubectl.run(&["delete", "cluster", "shop", "--cascade=foreground", "--timeout=2m"]).ok();

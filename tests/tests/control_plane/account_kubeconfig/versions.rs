@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use wheelhouse_tests::Service;
 
-use super::{Account, assert_refused, manifest};
+use super::{Account, manifest};
 
 #[test]
 fn a_manifest_upgrades_a_cluster_and_never_rolls_it_back() {
@@ -22,7 +22,7 @@ fn a_manifest_upgrades_a_cluster_and_never_rolls_it_back() {
     for (version, reason) in [(json!("v1.37"), "upgrade to v1.36 first"), (json!("v1.99"), "not offered"), (json!(1.36), "with the v")] {
         let refused = owner.send(&server_side, &shop(json!({"version": version})));
         assert!(refused.err.contains("Forbidden"), "{refused:?}");
-        assert_refused(refused, reason);
+        refused.assert_refused(reason);
     }
     let dry_run = owner.send(&["apply", "--server-side", "--dry-run=server", "-o", "json"], &shop(json!({"version": "v1.36"}))).json();
     assert_eq!(dry_run["spec"]["version"], "v1.36");
@@ -38,6 +38,6 @@ fn a_manifest_upgrades_a_cluster_and_never_rolls_it_back() {
     assert_eq!(state(), json!([id, "v1.36", "Succeeded"]));
     owner.kubectl.run(&["patch", "cluster", "shop", "--type=merge", "-p", r#"{"spec":{"version":"v1.37"}}"#]).ok();
     wait();
-    assert_refused(owner.send(&server_side, &shop(json!({"version": "v1.36"}))), "wheelhouse cluster rollback shop");
+    owner.send(&server_side, &shop(json!({"version": "v1.36"}))).assert_refused("wheelhouse cluster rollback shop");
     assert_eq!(state(), json!([id, "v1.37", "Succeeded"]));
 }

@@ -1,8 +1,6 @@
 //! Errors, retries and races in the tenant API.
 
-use wheelhouse_tests::{Answer, Https, Request};
-
-use super::string;
+use wheelhouse_tests::{Answer, Https, Request, string};
 
 fn assert_problem(answer: &Answer, status: u16) {
     assert_eq!((answer.status, answer.content_type.as_str()), (status, "application/problem+json"), "{answer:?}");

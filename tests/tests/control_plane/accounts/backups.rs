@@ -1,23 +1,22 @@
 //! The command line's backup commands. Each step builds on the previous ones.
 
 use serde_json::{Value, json};
-use wheelhouse_tests::{Kubectl, Ran, Tenant, until};
+use wheelhouse_tests::{Kubectl, Tenant, string, until};
 
-use super::{run, string};
 use crate::service::SOON;
 
 const CONFIG: &str = "host a\n\tport 80\n\n---\n# end\n";
 
 pub fn past_states_are_read_and_restored(tenant: &Tenant) {
-    run(tenant, "cluster create shop --deletion-protection --wait");
+    tenant.json("cluster create shop --deletion-protection --wait");
     // Earlier states are only in the store's history, which the restore in place compacts.
-    until("the first backup exists", SOON, || run(tenant, "cluster backups shop")["spans"].get(0).map(drop));
+    until("the first backup exists", SOON, || tenant.json("cluster backups shop")["spans"].get(0).map(drop));
     let kubectl = tenant.kubectl("shop");
     kubectl.run(&["create", "namespace", "web"]).ok();
     let before = write(&kubectl, CONFIG, "hunter1");
     let after = write(&kubectl, &CONFIG.replace("80", "81"), "hunter2");
     until("the writes are archived", SOON, || {
-        let spans = run(tenant, "cluster backups shop")["spans"].clone();
+        let spans = tenant.json("cluster backups shop")["spans"].clone();
         (spans.as_array()?.last()?["to"]["revision"].as_u64()? >= after).then_some(())
     });
 
@@ -26,10 +25,6 @@ pub fn past_states_are_read_and_restored(tenant: &Tenant) {
     a_restore_in_place_prints_the_command_that_undoes_it(tenant, &kubectl, after);
     a_clone_is_held_and_accepts_an_export(tenant, before, after);
     a_deleted_cluster_is_undeleted(tenant, &kubectl);
-}
-
-fn cli(tenant: &Tenant, command: &str) -> Ran {
-    tenant.run(&command.split(' ').collect::<Vec<_>>())
 }
 
 /// Applies a ConfigMap and a Secret, and returns the revision that has both.
@@ -46,51 +41,51 @@ fn config(kubectl: &Kubectl) -> Value {
 
 fn a_diff_shows_changed_lines_and_masks_secrets(tenant: &Tenant, before: u64) {
     let command = format!("cluster diff shop --from {before} -n web cm,secrets");
-    let diff = cli(tenant, &command).ok();
+    let diff = tenant.cli(&command).ok();
     assert!(diff.contains("Changed configmap/web/app by kubectl") && diff.contains("\n-    \tport 80\n+    \tport 81\n"), "{diff}");
     assert!(diff.contains("*** (after)") && !diff.contains("hunter") && !diff.contains("aHVudGVy"), "{diff}");
-    assert!(cli(tenant, &format!("{command} --show-secrets")).ok().contains("aHVudGVyMg=="));
+    assert!(tenant.cli(&format!("{command} --show-secrets")).ok().contains("aHVudGVyMg=="));
 }
 
 fn selected_objects_are_restored_only_with_yes(tenant: &Tenant, kubectl: &Kubectl, before: u64) {
-    let planned = cli(tenant, &format!("cluster restore shop --at {before} -n web --kind configmaps"));
+    let planned = tenant.cli(&format!("cluster restore shop --at {before} -n web --kind configmaps"));
     assert!(planned.code == 0 && planned.out.contains("configmap/web/app") && !planned.out.contains("secret/"), "{planned:?}");
     assert_ne!(config(kubectl), CONFIG);
-    cli(tenant, suggested(&planned.err)).ok();
+    tenant.cli(suggested(&planned.err)).ok();
     assert_eq!(config(kubectl), CONFIG);
 }
 
 fn a_restore_in_place_prints_the_command_that_undoes_it(tenant: &Tenant, kubectl: &Kubectl, after: u64) {
-    assert_eq!(cli(tenant, "cluster restore shop --at 10s").code, 2, "a restore needs a confirmation");
-    let too_old = cli(tenant, "cluster restore shop --at 2d --yes");
+    assert_eq!(tenant.cli("cluster restore shop --at 10s").code, 2, "a restore needs a confirmation");
+    let too_old = tenant.cli("cluster restore shop --at 2d --yes");
     assert!(too_old.code == 1 && too_old.err.contains("revision"), "the reason lists what can be restored: {too_old:?}");
 
-    let restored = cli(tenant, &format!("cluster restore shop --at {after} --yes")).ok();
+    let restored = tenant.cli(&format!("cluster restore shop --at {after} --yes")).ok();
     assert_eq!(config(kubectl), CONFIG.replace("80", "81"));
-    cli(tenant, &format!("{} --yes", suggested(&restored))).ok();
+    tenant.cli(&format!("{} --yes", suggested(&restored))).ok();
     assert_eq!(config(kubectl), CONFIG);
 }
 
 fn a_clone_is_held_and_accepts_an_export(tenant: &Tenant, before: u64, after: u64) {
-    let created = cli(tenant, &format!("cluster create copy --from shop@{after} --wait"));
+    let created = tenant.cli(&format!("cluster create copy --from shop@{after} --wait"));
     assert!(created.code == 0 && created.err.contains("wheelhouse cluster release copy"), "{created:?}");
-    assert_eq!(run(tenant, "cluster release copy")["held"], false);
+    assert_eq!(tenant.json("cluster release copy")["held"], false);
     let copy = tenant.kubectl("copy");
     assert_ne!(config(&copy), CONFIG);
-    copy.feed(&["apply", "-f", "-"], &cli(tenant, &format!("cluster export shop --at {before} -n web")).ok()).ok();
+    copy.feed(&["apply", "-f", "-"], &tenant.cli(&format!("cluster export shop --at {before} -n web")).ok()).ok();
     assert_eq!(config(&copy), CONFIG);
 }
 
 fn a_deleted_cluster_is_undeleted(tenant: &Tenant, kubectl: &Kubectl) {
-    let refused = cli(tenant, "cluster delete shop --yes");
+    let refused = tenant.cli("cluster delete shop --yes");
     assert!(refused.code == 1 && refused.err.contains("protect"), "{refused:?}");
-    let id = run(tenant, "cluster unprotect shop")["id"].clone();
-    run(tenant, "cluster delete shop --yes --wait");
-    assert_eq!(run(tenant, "cluster list --deleted")["items"][0]["id"], id);
-    assert_eq!(run(tenant, "cluster undelete shop --name again --wait")["id"], id);
+    let id = tenant.json("cluster unprotect shop")["id"].clone();
+    tenant.json("cluster delete shop --yes --wait");
+    assert_eq!(tenant.json("cluster list --deleted")["items"][0]["id"], id);
+    assert_eq!(tenant.json("cluster undelete shop --name again --wait")["id"], id);
     until("the old kubeconfig works", SOON, || (kubectl.run(&["get", "namespace", "web"]).code == 0).then_some(()));
     assert_eq!(config(kubectl), CONFIG);
-    assert_eq!(cli(tenant, "cluster undelete absent").code, 3);
+    assert_eq!(tenant.cli("cluster undelete absent").code, 3);
 }
 
 /// The arguments of the last `wheelhouse` command that `output` mentions.

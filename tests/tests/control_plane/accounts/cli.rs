@@ -3,9 +3,7 @@
 use std::fs;
 use std::process::{Command, Stdio};
 
-use wheelhouse_tests::{Ran, Service, Tenant, binary};
-
-use super::{run, string};
+use wheelhouse_tests::{Ran, Service, Tenant, binary, string};
 
 fn wheelhouse(tenant: &Tenant, arguments: &[&str]) -> Command {
     let mut command = Command::new(binary("wheelhouse"));
@@ -13,13 +11,9 @@ fn wheelhouse(tenant: &Tenant, arguments: &[&str]) -> Command {
     command
 }
 
-fn finish(command: &mut Command) -> Ran {
-    Ran::of_output(command.output().expect("the program runs"))
-}
-
 /// Needs the cluster `demo`.
 pub fn errors_name_the_next_step(tenant: &Tenant) {
-    run(tenant, "node-group create demo small --instance-types t3.micro --desired 1");
+    tenant.json("node-group create demo small --instance-types t3.micro --desired 1");
     for (command, code, advice) in [
         ("node-group scale demo small --desired 2", 1, "--max"),
         ("node-group create demo other", 1, "--instance-types"),
@@ -29,7 +23,7 @@ pub fn errors_name_the_next_step(tenant: &Tenant) {
         ("cluster suspend c-aaaaaaaaaa", 3, "not its ID"),
         ("host list", 1, "--kubeconfig"),
     ] {
-        let ran = finish(&mut wheelhouse(tenant, &command.split(' ').collect::<Vec<_>>()));
+        let ran = Ran::of(wheelhouse(tenant, &command.split(' ').collect::<Vec<_>>()));
         assert!(ran.code == code && ran.err.contains(advice), "{command}: {ran:?}");
     }
 }
@@ -44,8 +38,8 @@ pub fn names_never_select_another_object(tenant: &Tenant) {
             assert!(ran.code == 3 && ran.err.contains("not found"), "{command:?}: {ran:?}");
         }
     }
-    let id = string(&run(tenant, "cluster get demo")["id"]);
-    assert_eq!(run(tenant, &format!("cluster get {id}"))["state"], "Ready");
+    let id = string(&tenant.json("cluster get demo")["id"]);
+    assert_eq!(tenant.json(&format!("cluster get {id}"))["state"], "Ready");
 }
 
 pub fn ordinary_forms_of_keys_and_files_work(service: &Service, tenant: &Tenant) {
@@ -67,9 +61,9 @@ pub fn ordinary_forms_of_keys_and_files_work(service: &Service, tenant: &Tenant)
 
     let key = tenant.run(&["api-key", "create"]).ok();
     let ca = save("api.crt", as_notepad(&fs::read_to_string(service.data().join("api/ca.crt")).expect("the CA")).as_bytes());
-    finish(with_copy(&["whoami"]).env("WHEELHOUSE_API_KEY", as_notepad(&key)).env("WHEELHOUSE_CA", ca)).ok();
+    Ran::of(with_copy(&["whoami"]).env("WHEELHOUSE_API_KEY", as_notepad(&key)).env("WHEELHOUSE_CA", ca)).ok();
     let utf16: Vec<u8> = as_notepad(&format!("{key}\n")).encode_utf16().flat_map(u16::to_le_bytes).collect();
-    finish(with_copy(&["login"]).stdin(fs::File::open(save("key", &utf16)).expect("the key"))).ok();
+    Ran::of(with_copy(&["login"]).stdin(fs::File::open(save("key", &utf16)).expect("the key"))).ok();
 
     save("system.crt", &fs::read(service.data().join("host-a/ca.crt")).expect("the CA"));
     let by_file = |line: &str| match line.split_once("certificate-authority-data") {
@@ -77,7 +71,7 @@ pub fn ordinary_forms_of_keys_and_files_work(service: &Service, tenant: &Tenant)
         None => format!("{line}\n"),
     };
     let kubeconfig = save("kubeconfig", as_notepad(&service.operator().kubeconfig().lines().map(by_file).collect::<String>()).as_bytes());
-    assert!(finish(wheelhouse(tenant, &["host", "list", "--kubeconfig"]).arg(kubeconfig)).ok().contains("host-a"));
+    assert!(Ran::of(wheelhouse(tenant, &["host", "list", "--kubeconfig"]).arg(kubeconfig)).ok().contains("host-a"));
 }
 
 /// Needs the cluster `demo`, and deletes the cluster `five`.
@@ -85,22 +79,22 @@ pub fn output_suits_scripts(tenant: &Tenant) {
     assert!(tenant.run(&["cluster", "get", "demo", "-o", "yaml"]).ok().contains("name: demo\n"));
     assert!(tenant.run(&["cluster", "list", "-o", "wide"]).ok().contains("ENDPOINT"));
     let long = "long".repeat(20);
-    run(tenant, &format!("node-token create demo --description {long}"));
+    tenant.json(&format!("node-token create demo --description {long}"));
     let is_whole = |format: &str| tenant.run(&["node-token", "list", "demo", "-o", format]).ok().contains(&long);
     assert_eq!(["table", "wide"].map(is_whole), [false, true]);
     assert!(tenant.run(&["cluster", "create", &long]).ok().contains(&long), "names are never shortened");
-    run(tenant, &format!("cluster delete {long} --yes"));
-    assert_eq!(run(tenant, "cluster delete five --yes")["state"], "Deleting");
-    finish(wheelhouse(tenant, &["whoami"]).env("WHEELHOUSE_CA", "")).ok();
+    tenant.json(&format!("cluster delete {long} --yes"));
+    assert_eq!(tenant.json("cluster delete five --yes")["state"], "Deleting");
+    Ran::of(wheelhouse(tenant, &["whoami"]).env("WHEELHOUSE_CA", "")).ok();
 
     let (reader, closed) = std::io::pipe().expect("a pipe");
     drop(reader);
-    finish(wheelhouse(tenant, &["completion", "bash"]).stdout(Stdio::from(closed))).ok();
+    Ran::of(wheelhouse(tenant, &["completion", "bash"]).stdout(Stdio::from(closed))).ok();
 }
 
 pub fn credentials_accept_a_bare_file_name(service: &Service) {
     let arguments = ["credentials", "--data-dir", "host-a", "node-groups", "--out", "bare.kubeconfig"];
-    finish(Command::new(binary("wheelhouse-host")).args(arguments).current_dir(service.data())).ok();
+    Ran::of(Command::new(binary("wheelhouse-host")).args(arguments).current_dir(service.data())).ok();
     assert!(service.data().join("bare.kubeconfig").exists());
 }
 

@@ -7,8 +7,8 @@ mod settings;
 mod up;
 mod versions;
 
-use serde_json::{Value, json};
-use wheelhouse_tests::{Service, Tenant, until};
+use serde_json::json;
+use wheelhouse_tests::{Service, Tenant, string, until};
 
 use crate::service::SOON;
 
@@ -35,45 +35,36 @@ fn accounts_and_clusters_are_managed_from_the_command_line() {
     cli::operators_can_look_up_the_quota(&service);
     backups::past_states_are_read_and_restored(&service.tenant("restorer"));
 
-    assert_eq!(run(&tenant, "cluster suspend demo")["state"], "Suspended");
-    until("the fleet has suspended it", SOON, || run(&tenant, "cluster get demo")["conditions"].to_string().contains("Suspended").then_some(()));
-    assert_eq!(run(&tenant, "cluster get demo")["readyReplicas"], 0);
+    assert_eq!(tenant.json("cluster suspend demo")["state"], "Suspended");
+    until("the fleet has suspended it", SOON, || tenant.json("cluster get demo")["conditions"].to_string().contains("Suspended").then_some(()));
+    assert_eq!(tenant.json("cluster get demo")["readyReplicas"], 0);
     assert!(tenant.run(&["cluster", "events", "demo"]).err.contains("wheelhouse cluster resume demo"));
     api::a_suspended_cluster_is_a_conflict(&tenant.api());
     api::a_request_waits_for_a_cluster_that_resumes(&tenant.api());
-    assert_eq!(run(&tenant, "cluster resume demo --wait")["state"], "Ready");
-    assert_eq!(run(&tenant, "account delete --yes")["state"], "Deleting");
+    assert_eq!(tenant.json("cluster resume demo --wait")["state"], "Ready");
+    assert_eq!(tenant.json("account delete --yes")["state"], "Deleting");
     assert_eq!(tenant.run(&["whoami"]).code, 4);
-}
-
-/// Runs a command that must succeed, and returns its JSON output.
-fn run(tenant: &Tenant, command: &str) -> Value {
-    tenant.run(&command.split(' ').chain(["-o", "json"]).collect::<Vec<_>>()).json()
-}
-
-fn string(value: &Value) -> String {
-    value.as_str().expect("a string").to_owned()
 }
 
 fn a_second_signup_keeps_the_first_key(tenant: &Tenant) {
-    let first = run(tenant, "whoami");
-    assert_ne!(run(tenant, "signup --name first --email other@example.com")["id"], first["id"]);
+    let first = tenant.json("whoami");
+    assert_ne!(tenant.json("signup --name first --email other@example.com")["id"], first["id"]);
     assert_eq!(tenant.run(&["profile", "list", "-o", "name"]).ok(), "first\nfirst-2\nlocal\n");
-    run(tenant, "profile use first");
-    assert_eq!(run(tenant, "whoami"), first);
+    tenant.json("profile use first");
+    assert_eq!(tenant.json("whoami"), first);
 }
 
 fn an_operator_recovers_an_account(service: &Service, tenant: &Tenant) {
-    let id = string(&run(tenant, "whoami")["id"]);
-    let refused = tenant.run(&["api-key", "revoke", &string(&run(tenant, "api-key list")["items"][0]["id"])]);
+    let id = string(&tenant.json("whoami")["id"]);
+    let refused = tenant.run(&["api-key", "revoke", &string(&tenant.json("api-key list")["items"][0]["id"])]);
     assert!(refused.code == 1 && refused.err.contains("last API key"), "{refused:?}");
     assert_eq!(tenant.run(&["logout"]).code, 2, "logging out needs a confirmation");
-    run(tenant, "logout --yes");
+    tenant.json("logout --yes");
     assert_eq!(tenant.run(&["login", "--api-key", "whk_wrong"]).code, 4);
     assert_eq!(tenant.run(&["whoami"]).code, 4);
     let key = tenant.run(&["tenant", "issue-key", &id, "--kubeconfig", &service.operator().path().to_string_lossy()]).ok();
-    assert_eq!(run(tenant, &format!("login --api-key {key}"))["profile"], "first");
-    assert_eq!(run(tenant, "whoami")["id"], id);
+    assert_eq!(tenant.json(&format!("login --api-key {key}"))["profile"], "first");
+    assert_eq!(tenant.json("whoami")["id"], id);
 }
 
 fn five_replicas_start_as_three(tenant: &Tenant) {
@@ -85,7 +76,7 @@ fn five_replicas_start_as_three(tenant: &Tenant) {
 }
 
 fn clients_without_sni_reach_their_own_cluster(tenant: &Tenant) {
-    run(tenant, "cluster create demo --wait");
+    tenant.json("cluster create demo --wait");
     let [demo, five] = ["demo", "five"].map(|cluster| {
         let https = tenant.kubectl(cluster).https();
         https.named(https.address.rsplit_once(':').expect("a port").0)
@@ -114,7 +105,7 @@ fn events_are_listed_and_leave_no_kubeconfig(tenant: &Tenant) {
             "involvedObject": {"kind": "Pod", "namespace": "default", "name": "web"},
         }));
     }
-    let before = run(tenant, "cluster kubeconfig demo --list");
+    let before = tenant.json("cluster kubeconfig demo --list");
     assert_eq!(tenant.run(&["cluster", "events", "demo", "--warnings", "-o", "name"]).ok(), "c\na\n");
-    assert_eq!(run(tenant, "cluster kubeconfig demo --list"), before);
+    assert_eq!(tenant.json("cluster kubeconfig demo --list"), before);
 }

@@ -4,15 +4,14 @@ use serde_json::{Value, json};
 use wheelhouse_kinds::fleet::cluster::settings::Setting;
 use wheelhouse_tests::{Kubectl, Request, Service, Terraform, until};
 
-use super::run;
 use crate::service::SOON;
 
 #[test]
 fn settings_are_changed_by_name_and_carried() {
     let service = Service::start();
     let tenant = &service.tenant("setter");
-    let settings = |cluster: &str| run(tenant, &format!("cluster settings {cluster}"));
-    run(tenant, "cluster create shop --pod-cidr 10.8.0.0/16 --wait");
+    let settings = |cluster: &str| tenant.json(&format!("cluster settings {cluster}"));
+    tenant.json("cluster create shop --pod-cidr 10.8.0.0/16 --wait");
     for body in [r#"{"deletionProtection":true,"held":true}"#, r#"{"deletionProtection":"true"}"#, r#"{"publicIssuer":"https://a.test"}"#] {
         assert_eq!(tenant.api().send(&Request::new("PATCH", "/v1/clusters/shop/settings", body)).status, 422, "{body}");
     }
@@ -26,13 +25,13 @@ fn settings_are_changed_by_name_and_carried() {
     }
     assert_eq!(settings("shop"), examples(is_set));
     the_parameters_take_effect(&tenant.kubectl("shop"));
-    until("the cluster is archived", SOON, || run(tenant, "cluster backups shop")["spans"].get(0).map(drop));
-    run(tenant, "cluster create copy --from shop --wait");
+    until("the cluster is archived", SOON, || tenant.json("cluster backups shop")["spans"].get(0).map(drop));
+    tenant.json("cluster create copy --from shop --wait");
     assert_eq!(settings("copy"), examples(|setting| setting.is_cloned));
 
-    let unprotected = run(tenant, "cluster settings shop deletionProtection=false");
-    run(tenant, "cluster delete shop --yes --wait");
-    let id = run(tenant, "cluster undelete shop")["id"].to_string();
+    let unprotected = tenant.json("cluster settings shop deletionProtection=false");
+    tenant.json("cluster delete shop --yes --wait");
+    let id = tenant.json("cluster undelete shop")["id"].to_string();
     assert_eq!(settings("shop"), unprotected);
 
     let example = std::fs::read_to_string("../terraform/provider/examples/resources/wheelhouse_cluster_setting/resource.tf").expect("the example");
@@ -41,7 +40,7 @@ fn settings_are_changed_by_name_and_carried() {
     terraform.apply().ok();
     terraform.settled();
     terraform.run(&["destroy", "-auto-approve"]).ok();
-    assert_eq!(run(tenant, "cluster get shop")["deletionProtection"], true);
+    assert_eq!(tenant.json("cluster get shop")["deletionProtection"], true);
 }
 
 fn the_parameters_take_effect(kubectl: &Kubectl) {

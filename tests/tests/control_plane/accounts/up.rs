@@ -5,9 +5,8 @@ use std::net::TcpListener;
 use std::process::{Command, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
-use wheelhouse_tests::{Kubectl, Ran, Service, until};
+use wheelhouse_tests::{Kubectl, Ran, Service, string, until};
 
-use super::{run, string};
 use crate::service::SOON;
 
 #[test]
@@ -15,7 +14,7 @@ fn up_reports_failed_starts_and_resumes_on_another_address() {
     let mut service = Service::start();
     service.operator().run(&["get", "hosts", "host-a", "host-b", "host-c"]).ok();
     let tenant = service.tenant("first");
-    run(&tenant, "cluster create demo --wait");
+    tenant.json("cluster create demo --wait");
     let kubectl = tenant.kubectl("demo");
     a_client_that_ignores_the_server_name_connects(&kubectl);
     assert!(tenant.run(&["node-token", "create", "demo"]).err.contains("--advertise"));
@@ -33,14 +32,14 @@ fn up_reports_failed_starts_and_resumes_on_another_address() {
 
     service.set_address("127.0.0.2");
     service.up_with(&["--advertise", "localhost"]);
-    run(&tenant, "cluster create moved --wait");
-    assert!(string(&run(&tenant, "node-token create moved")["joinCommand"]).contains("join localhost:"));
+    tenant.json("cluster create moved --wait");
+    assert!(string(&tenant.json("node-token create moved")["joinCommand"]).contains("join localhost:"));
     service.operator().run(&["get", "hosts"]).ok();
     until("the earlier kubeconfig works", SOON, || (kubectl.run(&["get", "ns"]).code == 0).then_some(()));
 }
 
 fn assert_start_fails(service: &Service, reason: &str) {
-    let ran = Ran::of_output(service.up_command().output().expect("wheelhouse runs"));
+    let ran = Ran::of(service.up_command());
     assert!(ran.code == 1 && ran.err.contains(reason), "{ran:?}");
 }
 
@@ -64,7 +63,7 @@ fn a_port_needed_twice_is_reported(service: &Service) {
     let [hosts, api] = ["--host-port", "--api-listen"].map(|flag| args.iter().position(|arg| arg == flag).expect("the flag is set") + 1);
     args[api] = format!("127.0.0.1:{}", args[hosts].parse::<u16>().expect("a port") + 2999);
     let environment = usual.get_envs().filter_map(|(name, value)| Some((name, value?)));
-    let ran = Ran::of_output(Command::new(usual.get_program()).args(args).envs(environment).output().expect("wheelhouse runs"));
+    let ran = Ran::of(Command::new(usual.get_program()).args(args).envs(environment));
     assert!(ran.code == 1 && ran.err.contains("the port is also needed for"), "{ran:?}");
 }
 

@@ -4,9 +4,8 @@ use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
-use wheelhouse_tests::{Answer, Https, Options, Process, Ran, Request, Service, Tenant, binary, until};
+use wheelhouse_tests::{Answer, Https, Options, Process, Ran, Request, Service, Tenant, binary, string, until};
 
-use super::{run, string};
 use crate::service::SOON;
 
 const POLICIES: &str = "/apis/admissionregistration.k8s.io/v1/mutatingadmissionpolicies";
@@ -15,8 +14,8 @@ const POLICIES: &str = "/apis/admissionregistration.k8s.io/v1/mutatingadmissionp
 fn a_tenant_rehearses_upgrades_and_rolls_back() {
     let service = Service::start();
     let tenant = service.tenant("first");
-    let id = run(&tenant, "cluster create shop --version 1.35 --wait")["id"].clone();
-    let versions = run(&tenant, "versions")["items"].as_array().cloned().unwrap_or_default();
+    let id = tenant.json("cluster create shop --version 1.35 --wait")["id"].clone();
+    let versions = tenant.json("versions")["items"].as_array().cloned().unwrap_or_default();
     let rows: Vec<Value> = versions.iter().map(|item| json!([item["version"], item["state"], item["default"]])).collect();
     assert_eq!(json!(rows), json!([["v1.35", "supported", false], ["v1.36", "supported", true], ["v1.37", "preview", false]]));
 
@@ -26,20 +25,20 @@ fn a_tenant_rehearses_upgrades_and_rolls_back() {
     a_retry_does_not_take_the_next_step(&tenant);
     a_rollback_deletes_objects_only_with_force_and_confirmation(&tenant);
 
-    assert_eq!(run(&tenant, "cluster create copy --from shop --version 1.36 --wait")["version"], "v1.36");
-    run(&tenant, "cluster suspend shop");
-    assert_fails(&cli(&tenant, "cluster upgrade shop"), "suspended");
-    assert_eq!(run(&tenant, "cluster get shop")["id"], id);
+    assert_eq!(tenant.json("cluster create copy --from shop --version 1.36 --wait")["version"], "v1.36");
+    tenant.json("cluster suspend shop");
+    assert_fails(&tenant.cli("cluster upgrade shop"), "suspended");
+    assert_eq!(tenant.json("cluster get shop")["id"], id);
 }
 
 #[test]
 fn an_expired_version_takes_no_new_clusters() {
     let service = Service::start_with(Options { environment: vec![("WHEELHOUSE_VERSIONS_AS_OF", "2028-03-01".into())], ..Options::default() });
     let tenant = service.tenant("first");
-    assert_fails(&cli(&tenant, "cluster create old --version 1.35"), "--version: Kubernetes v1.35 expired on 2028-03-01");
+    assert_fails(&tenant.cli("cluster create old --version 1.35"), "--version: Kubernetes v1.35 expired on 2028-03-01");
     let import = tenant.api().send(&Request::new("POST", "/v1/imports", r#"{"name":"old","version":"v1.35"}"#));
     assert_eq!(import.status, 422, "{import:?}");
-    assert_eq!(run(&tenant, "cluster create plain")["versionState"], "deprecated");
+    assert_eq!(tenant.json("cluster create plain")["versionState"], "deprecated");
 }
 
 #[test]
@@ -55,10 +54,6 @@ fn an_import_is_repeated_with_its_version_or_an_older_one() {
     assert_eq!(post(&api, "upgrade", "{}").status, 409, "the import is open");
 }
 
-fn cli(tenant: &Tenant, command: &str) -> Ran {
-    tenant.run(&command.split(' ').collect::<Vec<_>>())
-}
-
 fn post(api: &Https, route: &str, body: &str) -> Answer {
     api.send(&Request::new("POST", format!("/v1/clusters/shop/{route}"), body))
 }
@@ -70,36 +65,36 @@ fn assert_fails(ran: &Ran, reason: &str) {
 
 /// The version of `shop`, and its last order.
 fn state(tenant: &Tenant) -> Value {
-    let cluster = run(tenant, "cluster get shop");
+    let cluster = tenant.json("cluster get shop");
     json!([cluster["version"], cluster["upgrade"]["phase"]])
 }
 
 /// The clusters that are not being deleted.
 fn clusters(tenant: &Tenant) -> Vec<String> {
-    let items = run(tenant, "cluster list")["items"].as_array().cloned().unwrap_or_default();
+    let items = tenant.json("cluster list")["items"].as_array().cloned().unwrap_or_default();
     items.iter().filter(|cluster| cluster["state"] != "Deleting").map(|cluster| string(&cluster["name"])).collect()
 }
 
 fn refusals_and_dry_runs_change_nothing(tenant: &Tenant) {
-    assert_fails(&cli(tenant, "cluster upgrade shop --to 1.37"), "upgrade to v1.36 first");
-    assert_fails(&cli(tenant, "cluster upgrade shop --to 1.99"), "not offered");
-    assert_fails(&cli(tenant, "cluster rollback shop"), "no upgrade to roll back");
-    assert!(cli(tenant, "cluster upgrade shop --to 1.35").ok().contains("already runs v1.35"));
-    let check = cli(tenant, "cluster upgrade shop --dry-run");
+    assert_fails(&tenant.cli("cluster upgrade shop --to 1.37"), "upgrade to v1.36 first");
+    assert_fails(&tenant.cli("cluster upgrade shop --to 1.99"), "not offered");
+    assert_fails(&tenant.cli("cluster rollback shop"), "no upgrade to roll back");
+    assert!(tenant.cli("cluster upgrade shop --to 1.35").ok().contains("already runs v1.35"));
+    let check = tenant.cli("cluster upgrade shop --dry-run");
     assert!(check.err.contains("Terraform") && check.out.contains("can be upgraded from v1.35 to v1.36"), "{check:?}");
     assert_eq!([r#"{"dryRun":true}"#, r#"{"dry_run":true}"#].map(|body| post(&tenant.api(), "upgrade", body).status), [200, 422]);
     assert_eq!(state(tenant), json!(["v1.35", null]));
 }
 
 fn a_rehearsal_leaves_no_clone_unless_it_is_kept(tenant: &Tenant) {
-    let report = run(tenant, "cluster upgrade shop --rehearse");
+    let report = tenant.json("cluster upgrade shop --rehearse");
     assert!(report["rewritten"].as_u64() > Some(50) && report["refused"] == json!({}) && report["rollbackFailure"].is_null(), "{report}");
     assert_eq!(clusters(tenant), ["shop"]);
 
-    let clone = string(&run(tenant, "cluster upgrade shop --rehearse --keep")["clone"]);
-    let kept = run(tenant, &format!("cluster get {clone}"));
+    let clone = string(&tenant.json("cluster upgrade shop --rehearse --keep")["clone"]);
+    let kept = tenant.json(&format!("cluster get {clone}"));
     assert_eq!(json!([kept["version"], kept["held"]]), json!(["v1.36", true]));
-    run(tenant, &format!("cluster delete {clone} --yes --wait"));
+    tenant.json(&format!("cluster delete {clone} --yes --wait"));
     assert_eq!(state(tenant), json!(["v1.35", null]));
 }
 
@@ -140,7 +135,7 @@ fn a_retry_does_not_take_the_next_step(tenant: &Tenant) {
     }
     assert_eq!(from("wheelhouse-cli").get("/v1/clusters/shop").status, 200);
     assert_eq!(state(tenant), json!(["v1.36", "Succeeded"]));
-    assert!(cli(tenant, "cluster get shop").ok().contains("Rollback: possible until"));
+    assert!(tenant.cli("cluster get shop").ok().contains("Rollback: possible until"));
 }
 
 fn a_rollback_deletes_objects_only_with_force_and_confirmation(tenant: &Tenant) {
@@ -153,14 +148,14 @@ fn a_rollback_deletes_objects_only_with_force_and_confirmation(tenant: &Tenant) 
         json!({"apiVersion": "admissionregistration.k8s.io/v1", "kind": "MutatingAdmissionPolicy", "metadata": {"name": "labeller"}, "spec": spec});
     cluster.send(&Request::new("POST", POLICIES, policy.to_string())).json();
 
-    let check = cli(tenant, "cluster rollback shop --dry-run");
+    let check = tenant.cli("cluster rollback shop --dry-run");
     assert!(check.code == 1 && check.out.contains("labeller"), "{check:?}");
-    assert_fails(&cli(tenant, "cluster rollback shop"), "labeller");
-    let unconfirmed = cli(tenant, "cluster rollback shop --force");
+    assert_fails(&tenant.cli("cluster rollback shop"), "labeller");
+    let unconfirmed = tenant.cli("cluster rollback shop --force");
     assert!(unconfirmed.code == 2 && unconfirmed.err.contains("--yes") && unconfirmed.err.contains("labeller"), "{unconfirmed:?}");
     assert_eq!(cluster.get(format!("{POLICIES}/labeller")).status, 200);
 
-    assert_eq!(run(tenant, "cluster rollback shop --force --yes")["cluster"]["version"], "v1.35");
+    assert_eq!(tenant.json("cluster rollback shop --force --yes")["cluster"]["version"], "v1.35");
     assert_eq!(cluster.get("/version").json()["minor"], "35");
-    assert_fails(&cli(tenant, "cluster rollback shop"), "no upgrade to roll back");
+    assert_fails(&tenant.cli("cluster rollback shop"), "no upgrade to roll back");
 }

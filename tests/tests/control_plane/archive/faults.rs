@@ -5,7 +5,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 use wheelhouse_tests::{Kubectl, Ran, Request, Service, Tenant, binary, holds, until};
 
-use crate::archive::{SOON, burn, copy_into, create, during_outage, get, now, object, set, until_archived, until_ready};
+use crate::archive::{SOON, burn, copy_into, during_outage, get, now, object, set, until_archived, until_ready};
 
 /// ConfigMaps of 256 KiB, so that loading them takes many transactions.
 const LARGE: usize = 64;
@@ -14,7 +14,7 @@ const LARGE: usize = 64;
 fn restores_survive_dead_leaders_and_the_archive_survives_an_absent_bucket() {
     let mut service = Service::start();
     let tenant = service.tenant("acme");
-    let shop = create(&tenant, "shop");
+    let shop = tenant.create_cluster("shop");
 
     bucket_that_is_away_delays_no_write(&service, &shop);
     next_leader_finishes_restore_and_clone(&service, &tenant, &shop);
@@ -76,7 +76,7 @@ fn lost_group_is_rebuilt_after_its_data_key_was_rotated(service: &Service, shop:
     for step in ["rotate", "retire"] {
         let mut command = Command::new(binary("wheelhouse"));
         command.args(["key", step, cluster["status"]["clusterID"].as_str().unwrap(), "data", "--wait=3m"]);
-        Ran::of_output(command.env("WHEELHOUSE_SYSTEM_KUBECONFIG", service.operator().path()).output().unwrap()).ok();
+        Ran::of(command.env("WHEELHOUSE_SYSTEM_KUBECONFIG", service.operator().path())).ok();
     }
     assert_eq!(get(shop, "key").as_deref(), Some("old"));
     set(shop, "key", "new");
@@ -99,7 +99,7 @@ fn cluster_that_the_system_never_archived_is_adopted(service: &mut Service, tena
     until_archived(service);
     let (system, earlier) = (service.data().join("archive/wheelhouse/1/cluster/system"), service.data().join("earlier"));
     copy_into(&system, &earlier);
-    let late = create(tenant, "late");
+    let late = tenant.create_cluster("late");
     set(&late, "late", "yes");
     until_archived(service);
     burn(service);

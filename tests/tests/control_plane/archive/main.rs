@@ -17,14 +17,9 @@ use std::time::Duration;
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use serde_json::{Value, json};
 use wheelhouse_tests::disaster::{burn, until_archived};
-use wheelhouse_tests::{Kubectl, Service, Tenant, holds, until};
+use wheelhouse_tests::{Kubectl, Service, holds, until};
 
 const SOON: Duration = Duration::from_secs(120);
-
-fn create(tenant: &Tenant, name: &str) -> Kubectl {
-    tenant.run(&["cluster", "create", name, "--wait"]).ok();
-    tenant.kubectl(name)
-}
 
 /// Retries, because a cluster may be electing a leader.
 fn set(kubectl: &Kubectl, name: &str, value: &str) {

@@ -2,12 +2,12 @@
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tempfile::TempDir;
-use wheelhouse_tests::{Ran, until};
+use wheelhouse_tests::{Ran, Spawned, until};
 
 use crate::archive::SOON;
 
@@ -22,7 +22,7 @@ pub struct Minio {
     /// The relay's URL.
     pub endpoint: String,
     heads: Arc<Mutex<Vec<String>>>,
-    server: Child,
+    _server: Spawned,
     _data: TempDir,
 }
 
@@ -35,8 +35,8 @@ impl Minio {
         let mut command = Command::new(program);
         command.args(["server", "--address", &address.to_string()]).arg(data.path().join("disk")).env("HOME", data.path());
         command.envs([("MINIO_ROOT_USER", USER), ("MINIO_ROOT_PASSWORD", PASSWORD), ("MINIO_UPDATE", "off"), ("MINIO_BROWSER", "off")]);
-        let server = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
-        let minio = Self { endpoint: format!("http://{}", relay.local_addr().unwrap()), heads: Arc::default(), server, _data: data };
+        let server = Spawned(command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap());
+        let minio = Self { endpoint: format!("http://{}", relay.local_addr().unwrap()), heads: Arc::default(), _server: server, _data: data };
 
         let create = || put(&format!("http://{address}/backups"), &["-H", "x-amz-bucket-object-lock-enabled: true"]);
         until("MinIO has the bucket", SOON, || (create().code == 0).then_some(()));
@@ -57,18 +57,11 @@ impl Minio {
     }
 }
 
-impl Drop for Minio {
-    fn drop(&mut self) {
-        let _ = self.server.kill();
-        let _ = self.server.wait();
-    }
-}
-
 fn put(url: &str, arguments: &[&str]) -> Ran {
     let mut curl = Command::new("curl");
     curl.args(["--disable", "--silent", "--fail-with-body", "--noproxy", "*", "-X", "PUT", url, "--user", &format!("{USER}:{PASSWORD}")]);
     curl.args(["--aws-sigv4", "aws:amz:us-east-1:s3", "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD"]).args(arguments);
-    Ran::of_output(curl.output().unwrap())
+    Ran::of(&mut curl)
 }
 
 fn forward(mut client: TcpStream, server: SocketAddr, heads: &Mutex<Vec<String>>) -> io::Result<()> {

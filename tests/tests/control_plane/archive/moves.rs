@@ -3,7 +3,7 @@
 use wheelhouse_tests::process::HOSTS;
 use wheelhouse_tests::{Service, Tenant, until};
 
-use crate::archive::{SOON, copy_into, create, now, set, until_archived};
+use crate::archive::{SOON, copy_into, now, set, until_archived};
 
 /// The sequence of the event in which the ConfigMap `name` was created.
 fn sequence_of(tenant: &Tenant, name: &str) -> u64 {
@@ -21,7 +21,7 @@ fn sequence_of(tenant: &Tenant, name: &str) -> u64 {
 fn copied_archive_keeps_the_past_and_no_move_repeats_a_sequence() {
     let mut service = Service::start();
     let tenant = service.tenant("acme");
-    let [shop, _blog] = ["shop", "blog"].map(|name| create(&tenant, name));
+    let [shop, _blog] = ["shop", "blog"].map(|name| tenant.create_cluster(name));
     until_archived(&service);
     set(&shop, "first", "yes");
     let moment = now(&shop);

@@ -8,7 +8,7 @@ use serde_json::json;
 use wheelhouse_tests::{Kubectl, Options, Ran, Service, Tenant, binary, holds, until};
 
 use crate::archive::minio::{Minio, PASSWORD, USER};
-use crate::archive::{SOON, burn, create, get, object, set, until_archived, until_ready};
+use crate::archive::{SOON, burn, get, object, set, until_archived, until_ready};
 
 const ARCHIVE: &str = "s3://backups/some/prefix";
 
@@ -19,7 +19,7 @@ fn service_is_recovered_from_s3_and_a_tenant_reads_its_own_copy() {
     environment.push(("WHEELHOUSE_ARCHIVE", ARCHIVE.to_owned()));
     let mut service = Service::start_with(Options { environment, ..Options::default() });
     let tenant = service.tenant("acme");
-    let shop = create(&tenant, "shop");
+    let shop = tenant.create_cluster("shop");
     set(&shop, "kept", "in S3");
     new_service_is_refused_the_bucket(&service, &minio);
     copy_in_own_bucket_becomes_an_etcd_snapshot(&service, &shop, &minio);
@@ -43,7 +43,7 @@ fn service_is_recovered_from_s3_and_a_tenant_reads_its_own_copy() {
 fn rehearsal_holds_its_clusters_and_leaves_own_copies_alone() {
     let Some(minio) = Minio::start() else { return };
     let mut real = Service::start_with(Options { environment: settings(&minio), ..Options::default() });
-    let shop = create(&real.tenant("acme"), "shop");
+    let shop = real.tenant("acme").create_cluster("shop");
     order_copy(&shop, "s3://backups/tenant", &minio.endpoint, &tenant_key(&real));
     until("the copy has a state", SOON, || minio.uploads("tenant/").iter().any(|head| head.contains("/base/")).then_some(()));
     until_archived(&real);
@@ -53,7 +53,7 @@ fn rehearsal_holds_its_clusters_and_leaves_own_copies_alone() {
     let mut rehearsal = Service::stopped(Options { environment: settings(&minio), ..Options::default() });
     let [archive, copy, key] = ["archive", "copy", "recovery.key"].map(|name| path(&real, name));
     let flags = |location| ["--recover", "--rehearse", "--recovery-key", &key, "--archive", location];
-    let refused = Ran::of_output(rehearsal.up_command().args(flags(&archive)).output().unwrap());
+    let refused = Ran::of(rehearsal.up_command().args(flags(&archive)));
     assert!(refused.code != 0 && refused.err.contains("rehearse on a copy"), "{refused:?}");
     assert!(Command::new("cp").args(["-a", &archive, &copy]).status().unwrap().success());
     rehearsal.up_with(&flags(&copy));
@@ -101,7 +101,7 @@ fn export(service: &Service, minio: &Minio, location: &str) -> Result<String, St
     let _ = std::fs::remove_file(&out);
     let mut command = Command::new(binary("wheelhouse-host"));
     command.envs(settings(minio)).args(["export-archive", location, "--key", &path(service, "tenant.key"), "--out", &out]);
-    let ran = Ran::of_output(command.output().unwrap());
+    let ran = Ran::of(&mut command);
     if ran.code == 0 { Ok(String::from_utf8_lossy(&std::fs::read(out).unwrap()).into_owned()) } else { Err(ran.err) }
 }
 
@@ -109,7 +109,7 @@ fn new_service_is_refused_the_bucket(service: &Service, minio: &Minio) {
     until("the bucket is claimed", SOON, || holds(&object(service, "shop"), "Archived").then_some(()));
     let other = Service::stopped(Options { environment: settings(minio), ..Options::default() });
     for (location, refusal) in [(ARCHIVE, "holds the backups of another service"), ("s3:/backups/other", "is not an archive location")] {
-        let ran = Ran::of_output(other.up_command().args(["--archive", location]).output().unwrap());
+        let ran = Ran::of(other.up_command().args(["--archive", location]));
         assert!(ran.code != 0 && ran.err.contains(refusal), "{ran:?}");
     }
 }

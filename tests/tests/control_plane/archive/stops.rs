@@ -8,7 +8,7 @@ use wheelhouse_base::{Clock, SystemClock, rfc3339};
 use wheelhouse_tests::process::HOSTS;
 use wheelhouse_tests::{Machine, Ran, Service, Tenant, binary, until};
 
-use crate::archive::{SOON, burn, create, during_outage, get, object, set, until_archived, until_ready};
+use crate::archive::{SOON, burn, during_outage, get, object, set, until_archived, until_ready};
 
 #[test]
 fn stopped_clusters_keep_their_last_writes_and_stay_recoverable() {
@@ -24,7 +24,7 @@ fn stopped_clusters_keep_their_last_writes_and_stay_recoverable() {
 fn recovery_key_that_one_host_replaces_holds_on_hosts_with_the_old_flags() {
     let service = Service::start();
     let tenant = service.tenant("acme");
-    let [_shop, _blog] = ["shop", "blog"].map(|name| create(&tenant, name));
+    let [_shop, _blog] = ["shop", "blog"].map(|name| tenant.create_cluster(name));
     tenant.run(&["cluster", "delete", "blog", "--yes", "--wait"]).ok();
     until_archived(&service);
     let mut machine = Machine::join(&service, "host-d");
@@ -56,7 +56,7 @@ fn recovery_key_that_one_host_replaces_holds_on_hosts_with_the_old_flags() {
 fn hosts_that_return_to_a_copy_archive_again_and_a_recovery_keeps_the_profile() {
     let mut service = Service::start();
     let tenant = service.tenant("acme");
-    let shop = create(&tenant, "shop");
+    let shop = tenant.create_cluster("shop");
     let (data, aside) = (service.data(), tempfile::tempdir().unwrap());
     let copy_hosts =
         |from: &Path, to: &Path| assert!(Command::new("cp").arg("-a").args(HOSTS.map(|host| from.join(host))).arg(to).status().unwrap().success());
@@ -92,11 +92,11 @@ fn archived(service: &Service, name: &str) -> Value {
 
 fn check_archive(service: &Service, key: &str) -> Ran {
     let mut command = Command::new(binary("wheelhouse-host"));
-    Ran::of_output(command.arg("check-archive").arg(service.data().join("archive")).arg("--key").arg(service.data().join(key)).output().unwrap())
+    Ran::of(command.arg("check-archive").arg(service.data().join("archive")).arg("--key").arg(service.data().join(key)))
 }
 
 fn suspension_and_deletion_wait_for_the_bucket(service: &Service, tenant: &Tenant) {
-    let (shop, blog) = (create(tenant, "shop"), create(tenant, "blog"));
+    let (shop, blog) = (tenant.create_cluster("shop"), tenant.create_cluster("blog"));
     let refused = tenant.run(&["cluster", "restore", "shop", "--at", "10", "--yes"]);
     assert!(refused.code != 0 && refused.err.contains("cannot restore 10"), "an age without its unit: {refused:?}");
     let idle = during_outage(service, || {

@@ -6,7 +6,7 @@ use serde_json::json;
 use wheelhouse_base::{Clock, SystemClock, rfc3339};
 use wheelhouse_tests::{Kubectl, Ran, Service, Tenant, binary, until};
 
-use crate::archive::{SOON, burn, create, get, now, object, revision, set, until_archived, until_ready};
+use crate::archive::{SOON, burn, get, now, object, revision, set, until_archived, until_ready};
 
 const PASSWORD: &str = "correct-horse-battery";
 
@@ -15,7 +15,7 @@ fn objects_clusters_and_the_whole_service_come_back_from_the_archive() {
     // This story keeps the default timers, so it shows what an operator's service does. Its clone also has to wait for an upload.
     let mut service = Service::start_with_default_timers();
     let tenant = service.tenant("acme");
-    let shop = create(&tenant, "shop");
+    let shop = tenant.create_cluster("shop");
 
     let with_web = deleted_namespace_returns_alone(&tenant, &shop);
     let copy = clone_is_held_and_has_no_credentials_of_the_original(&tenant, &shop);
@@ -37,7 +37,7 @@ fn objects_clusters_and_the_whole_service_come_back_from_the_archive() {
     assert!(revision(&shop) > version + (1 << 32), "clients must not see resource versions go back");
     let exported = tenant.run(&["cluster", "export", "shop", "--at", &with_web, "-n", "web", "deployments"]).ok();
     assert!(exported.contains("name: front"), "moments from before the recovery stay reachable: {exported}");
-    create(&tenant, "new");
+    tenant.create_cluster("new");
 }
 
 fn deleted_namespace_returns_alone(tenant: &Tenant, shop: &Kubectl) -> String {
@@ -123,7 +123,7 @@ fn archive_is_encrypted_and_opens_only_with_its_key(service: &Service) {
     service.host_tool(&["recovery-key", "--out", &path("other.key")]);
     let mut wrong_key = Command::new(binary("wheelhouse-host"));
     wrong_key.args(["init", "--name", "a", "--data-dir", &path("other"), "--recover", &path("archive"), "--key", &path("other.key")]);
-    let (wrong_key, forgotten_flag) = (Ran::of_output(wrong_key.output().unwrap()), Ran::of_output(service.up_command().output().unwrap()));
+    let (wrong_key, forgotten_flag) = (Ran::of(&mut wrong_key), Ran::of(service.up_command()));
     assert!(wrong_key.code != 0 && wrong_key.err.contains("does not open with this recovery key"), "{wrong_key:?}");
     assert!(forgotten_flag.code != 0 && forgotten_flag.err.contains("pass --recover"), "{forgotten_flag:?}");
 }

@@ -4,7 +4,7 @@ use wheelhouse_base::{Clock, SystemClock, rfc3339};
 use wheelhouse_tests::process::HOSTS;
 use wheelhouse_tests::{Service, holds, until};
 
-use crate::archive::{SOON, create, get, object, set, until_archived, until_ready};
+use crate::archive::{SOON, get, object, set, until_archived, until_ready};
 
 /// The values of a cluster's gauge on all hosts.
 fn gauges(service: &Service, name: &str, cluster: &str) -> Vec<f64> {
@@ -16,7 +16,7 @@ fn gauges(service: &Service, name: &str, cluster: &str) -> Vec<f64> {
 fn an_undo_a_clone_and_a_restore_reach_what_still_waits_for_its_upload() {
     let service = Service::start();
     let tenant = service.tenant("acme");
-    let shop = create(&tenant, "shop");
+    let shop = tenant.create_cluster("shop");
     let namespace = object(&service, "shop")["metadata"]["namespace"].as_str().unwrap().to_owned();
     let annotate = |wait: &str| {
         let setting = format!("settings.fleet.wheelhouse.dev/uploadWait={wait}");
@@ -61,7 +61,7 @@ fn a_replica_that_has_restarted_asks_for_the_upload_of_a_time_that_it_does_not_k
     service.set_environment(vec![("WHEELHOUSE_ARCHIVE_UPLOAD_SECONDS", "300".to_owned())]);
     service.up();
     let tenant = service.tenant("acme");
-    let shop = create(&tenant, "shop");
+    let shop = tenant.create_cluster("shop");
     until("the first upload is done", SOON, || holds(&object(&service, "shop"), "Archived").then_some(()));
     set(&shop, "kept", "then");
     let lags = until("the change waits", SOON, || {

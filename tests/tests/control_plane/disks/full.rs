@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::symlink;
 
-use wheelhouse_tests::{Options, Service, until};
+use wheelhouse_tests::{Options, Resume, Service, until};
 
 use crate::disks::hosts::{SOON, until_all_replicas_serve};
 use crate::disks::mount::Mount;
@@ -50,13 +50,4 @@ fn host_restarts_on_a_full_disk_and_loses_nothing() {
     let names = until("the other two hosts serve", SOON, || Some(run(&["get", "configmaps", "-o", "name"])).filter(|ran| ran.code == 0)).out;
     assert!(names.contains("configmap/kept") && !names.contains("configmap/deleted"), "{names}");
     drop(resume);
-}
-
-/// Lets a failed test stop its service.
-struct Resume(wheelhouse_tests::Process);
-
-impl Drop for Resume {
-    fn drop(&mut self) {
-        let _ = self.0.signal("CONT");
-    }
 }

@@ -6,12 +6,12 @@
 use std::fs::File;
 use std::io::{BufRead, BufReader, Write};
 use std::path::PathBuf;
-use std::process::{Child, ChildStdout, Command, Stdio};
+use std::process::{ChildStdout, Command, Stdio};
 
-use wheelhouse_tests::binary;
+use wheelhouse_tests::{Spawned, binary};
 
 pub struct Mount {
-    child: Child,
+    child: Spawned,
     output: BufReader<ChildStdout>,
 }
 
@@ -32,7 +32,7 @@ impl Mount {
         }
         let mut child = Command::new("unshare").arg("--mount").args(command).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         let output = BufReader::new(child.stdout.take().unwrap());
-        let mut mount = Self { child, output };
+        let mut mount = Self { child: Spawned(child), output };
         assert_eq!(mount.line(), "ok", "{command:?} failed to mount");
         Some(mount)
     }
@@ -41,13 +41,6 @@ impl Mount {
         let mut line = String::new();
         self.output.read_line(&mut line).unwrap();
         line.trim_end().to_owned()
-    }
-}
-
-impl Drop for Mount {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 

@@ -49,7 +49,7 @@ fn restore_waits_for_room_and_then_finishes() {
     let full = rfc3339(SystemClock.now());
     kubectl.run(&["delete", "--disable-compression", "--raw", CONFIG_MAPS]).ok();
 
-    assert_eq!(tenant.api().send(&Request::new("POST", "/v1/clusters/demo/restore", json!({"at": full}).to_string())).status, 202);
+    assert_eq!(tenant.api().post("/v1/clusters/demo/restore", json!({"at": full})).status, 202);
     until("the cluster is frozen", SOON, || (https.get("/api/v1/namespaces/default").status == 503).then_some(()));
     let filler = disk.path().join("filler");
     // The restore takes space between the two calls.

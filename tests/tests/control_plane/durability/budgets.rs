@@ -1,7 +1,7 @@
 //! Limits that an operator sets for one cluster, and hosts that run out of memory.
 
 use serde_json::json;
-use wheelhouse_tests::Request;
+use wheelhouse_tests::{Request, has_reason};
 
 use super::limits::{CONFIG_MAPS, large};
 use super::*;
@@ -17,10 +17,6 @@ fn definition(plural: &str, kind: &str) -> Request {
         json!({"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": {"type": "object", "description": "x".repeat(900_000)}}});
     let spec = json!({"group": "example.test", "scope": "Cluster", "names": {"plural": plural, "kind": kind}, "versions": [version]});
     Request::new("POST", DEFINITIONS, json!({"metadata": {"name": format!("{plural}.example.test")}, "spec": spec}).to_string())
-}
-
-fn has_reason(object: &Value, reason: &str) -> bool {
-    object["status"]["conditions"].as_array().into_iter().flatten().any(|condition| condition["reason"] == reason)
 }
 
 fn until_limit(service: &Service, cluster: &Value, name: &str, value: u64) {

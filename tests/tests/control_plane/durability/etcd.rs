@@ -1,22 +1,12 @@
 //! The stock etcdctl against a hosted cluster.
 
 use std::net::TcpListener;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use serde_json::json;
-use wheelhouse_tests::{Ran, Request, binary};
+use wheelhouse_tests::{Ran, Request, Spawned, binary};
 
 use super::*;
-
-/// Killed when dropped.
-struct Background(Child);
-
-impl Drop for Background {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
 
 #[test]
 fn etcdctl_shows_status_and_alarms_and_loses_its_watch_when_revoked() {
@@ -30,13 +20,13 @@ fn etcdctl_shows_status_and_alarms_and_loses_its_watch_when_revoked() {
     let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
     let mut proxy = Command::new(binary("wheelhouse"));
     proxy.args(["cluster", "etcd", "demo", "--listen", &address]).env("XDG_CONFIG_HOME", tenant.config());
-    let _proxy = Background(proxy.stdout(Stdio::null()).spawn().unwrap());
+    let _proxy = Spawned(proxy.stdout(Stdio::null()).spawn().unwrap());
     let command = |arguments: &str| {
         let mut command = Command::new(&program);
         command.args(["--endpoints", &address]).args(arguments.split(' '));
         command
     };
-    let etcdctl = |arguments: &str| Some(Ran::of_output(command(arguments).output().unwrap())).filter(|ran| ran.code == 0);
+    let etcdctl = |arguments: &str| Some(Ran::of(command(arguments))).filter(|ran| ran.code == 0);
     let status = || until("endpoint status", SOON, || etcdctl("endpoint status --write-out=json")).json()[0]["Status"].take();
     let until_alarms =
         |expected: &str| until(&format!("the alarms are {expected:?}"), SOON, || etcdctl("alarm list").filter(|ran| ran.out == expected));
@@ -64,7 +54,7 @@ fn etcdctl_shows_status_and_alarms_and_loses_its_watch_when_revoked() {
 
     // etcdctl reconnects for ever, so the end of its watch shows as silence.
     let events = tempfile::NamedTempFile::new().unwrap();
-    let _watch = Background(command("watch /registry/core/configmaps/default/kept").stdout(events.reopen().unwrap()).spawn().unwrap());
+    let _watch = Spawned(command("watch /registry/core/configmaps/default/kept").stdout(events.reopen().unwrap()).spawn().unwrap());
     let mut touches = 0;
     let mut unseen = || {
         touches += 1;

@@ -8,19 +8,10 @@ use tokio::time::timeout;
 use wheelhouse_client::ListOptions;
 use wheelhouse_client::kubeconfig::Connection;
 use wheelhouse_tests::process::HOSTS;
-use wheelhouse_tests::{Kubectl, Process, Service};
+use wheelhouse_tests::{Kubectl, Resume, Service};
 
 /// The documented limit. The endpoint's timers take 10 to 15 s.
 const WATCH_ENDS_WITHIN: Duration = Duration::from_secs(20);
-
-/// Resumes the process when dropped, so that a failed test can stop its service.
-struct Frozen(Process);
-
-impl Drop for Frozen {
-    fn drop(&mut self) {
-        let _ = self.0.signal("CONT");
-    }
-}
 
 /// Freezes the host that serves a watch: the watch ends, and the other two hosts accept a write.
 pub async fn watches_end(service: &Service, kubectl: &Kubectl) -> Result<()> {
@@ -29,7 +20,7 @@ pub async fn watches_end(service: &Service, kubectl: &Kubectl) -> Result<()> {
     let mut watch = client.api("", "v1", "podtemplates", "default").watch(&ListOptions::default()).await?;
     let host = HOSTS.into_iter().find(|host| serves_a_tenants_watch(&service.metrics(host))).context("no host reports the watch")?;
 
-    let frozen = Frozen(service.host(host));
+    let frozen = Resume(service.host(host));
     frozen.0.signal("STOP")?;
     let ended = async { while let Some(Ok(_)) = watch.next().await {} };
     timeout(WATCH_ENDS_WITHIN, ended).await.context("the watch is still open")?;

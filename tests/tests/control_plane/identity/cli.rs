@@ -35,14 +35,10 @@ fn an_owner_admits_a_ci_job_with_the_command_line_alone() {
     a_namesake_gets_its_own_token(&account.tenant);
 }
 
-fn run(tenant: &Tenant, line: &str) -> Ran {
-    tenant.run(&line.split(' ').collect::<Vec<_>>())
-}
-
 /// Runs a command with more variables.
 fn run_with(tenant: &Tenant, line: &str, variables: &[(&str, &str)]) -> Ran {
     let mut command = tenant.command(&line.split(' ').collect::<Vec<_>>());
-    Ran::of_output(command.env_remove("ACTIONS_ID_TOKEN_REQUEST_URL").envs(variables.iter().copied()).output().expect("the program runs"))
+    Ran::of(command.env_remove("ACTIONS_ID_TOKEN_REQUEST_URL").envs(variables.iter().copied()))
 }
 
 /// Writes a file next to the tenant's configuration, and returns its path.
@@ -64,12 +60,12 @@ fn log_in(company: &Company, account: &Account, job: &Tenant) -> Ran {
 fn the_preset_refuses_another_owner(company: &Company, account: &Account) {
     let owner = &account.tenant;
     let settings = file(owner, "github.json", &json!({"issuer": {"certificateAuthority": company.provider.ca()}}).to_string());
-    let added = run(owner, &format!("provider add github --github-owner-id 42 --url {} -f {settings} -o json", company.provider.url())).json();
+    let added = owner.cli(&format!("provider add github --github-owner-id 42 --url {} -f {settings} -o json", company.provider.url())).json();
     assert_eq!(added["issuer"]["audiences"], json!([account.audience]));
-    run(owner, &format!("member add --user {JOB} --role admin --cluster pr-*")).ok();
+    owner.cli(&format!("member add --user {JOB} --role admin --cluster pr-*")).ok();
     let test = |owner_id: &str| {
         let token = fs::File::open(file(owner, "token", &format!("\u{feff}{}\r\n", job_token(company, account, owner_id)))).expect("the token");
-        Ran::of_output(owner.command(&["provider", "test", "github"]).stdin(token).output().expect("the program runs"))
+        Ran::of(owner.command(&["provider", "test", "github"]).stdin(token))
     };
     let accepted = test("42").ok();
     assert!(accepted.contains(JOB) && accepted.contains("admin on pr-*"), "{accepted}");
@@ -89,9 +85,9 @@ fn a_job_logs_in_with_githubs_token(company: &Company, account: &Account, job: &
     let runner = [("ACTIONS_ID_TOKEN_REQUEST_URL", url.as_str()), ("ACTIONS_ID_TOKEN_REQUEST_TOKEN", "runner"), ("SSL_CERT_FILE", roots.as_str())];
     let login = run_with(job, &line, &runner).json();
     assert_eq!([&login["user"], &login["profile"]], [JOB, "acme-login"]);
-    assert_eq!(run(job, "whoami -o json").json()["grants"], json!([{"role": "admin", "clusters": ["pr-*"]}]));
-    run(job, "cluster events pr-1").ok();
-    assert_eq!(run(job, "cluster kubeconfig pr-1 --certificate").code, 4);
+    assert_eq!(job.cli("whoami -o json").json()["grants"], json!([{"role": "admin", "clusters": ["pr-*"]}]));
+    job.cli("cluster events pr-1").ok();
+    assert_eq!(job.cli("cluster kubeconfig pr-1 --certificate").code, 4);
 }
 
 fn the_kubeconfig_outlasts_logins(company: &Company, account: &Account, job: &Tenant) {
@@ -100,88 +96,88 @@ fn the_kubeconfig_outlasts_logins(company: &Company, account: &Account, job: &Te
     assert!(!kubectl.kubeconfig().contains("whr_"));
     assert_eq!(name().ok(), JOB);
 
-    let token = |flags: &str| run(job, &format!("cluster token pr-1 -o name{flags}")).ok();
+    let token = |flags: &str| job.cli(&format!("cluster token pr-1 -o name{flags}")).ok();
     let first = token("");
     assert_eq!(token(""), first, "it is cached");
     assert_ne!(token(" --refresh"), first);
 
-    run(&account.tenant, &format!("api-key revoke --user {JOB}")).ok();
-    let revoked = until("the login is refused", SOON, || Some(run(job, "cluster list")).filter(|ran| ran.code == 4));
+    account.tenant.cli(&format!("api-key revoke --user {JOB}")).ok();
+    let revoked = until("the login is refused", SOON, || Some(job.cli("cluster list")).filter(|ran| ran.code == 4));
     assert!(revoked.err.contains(&format!("wheelhouse login --account {}", account.id)), "{revoked:?}");
     // The first replaces a revoked login, and the second a valid one.
     for _ in 0..2 {
         assert_eq!(log_in(company, account, job).json()["profile"], "acme-login");
     }
-    run(job, "profile use local").ok();
+    job.cli("profile use local").ok();
     assert_eq!(name().ok(), JOB);
 
-    run(job, "profile use acme-login").ok();
-    let key = run(job, "whoami -o json").json()["keyId"].clone();
-    run(job, "logout").ok();
-    let keys = run(&account.tenant, "api-key list -o json").json();
+    job.cli("profile use acme-login").ok();
+    let key = job.cli("whoami -o json").json()["keyId"].clone();
+    job.cli("logout").ok();
+    let keys = account.tenant.cli("api-key list -o json").json();
     assert!(keys["items"].as_array().expect("a list").iter().all(|listed| listed["id"] != key), "logging out revokes the login: {keys}");
     assert_ne!(name().code, 0);
 }
 
 fn a_key_from_the_environment_never_falls_back_to_the_profile(owner: &Tenant) {
-    let key = run(owner, "api-key create --role viewer --cluster pr-* --ttl 1h").ok();
+    let key = owner.cli("api-key create --role viewer --cluster pr-* --ttl 1h").ok();
     let viewer = [("WHEELHOUSE_API_KEY", key.trim())];
     let kubeconfig = run_with(owner, "cluster kubeconfig pr-1", &viewer).ok();
     assert!(!kubeconfig.contains(key.trim()) && kubeconfig.contains("--key-from-env"), "{kubeconfig}");
-    assert_eq!(run(owner, "cluster token pr-1 --key-from-env").code, 4);
+    assert_eq!(owner.cli("cluster token pr-1 --key-from-env").code, 4);
     assert_eq!(run_with(owner, "cluster token pr-1 --key-from-env", &viewer).json()["kind"], "ExecCredential");
     assert_eq!(run_with(owner, "cluster delete pr-1 --yes", &viewer).code, 4);
 }
 
 fn up_serves_the_issuer(account: &Account, listen: &str) {
-    let url = run(&account.tenant, "cluster issuer pr-1").ok();
+    let url = account.tenant.cli("cluster issuer pr-1").ok();
     let path = url.trim().strip_prefix(&format!("https://{listen}")).expect("the issuer is below the listener");
     let mut verifier = account.api.anonymous();
     listen.clone_into(&mut verifier.address);
     let discovery = format!("{path}/.well-known/openid-configuration");
     let document = until("the issuer is published", SOON, || Some(verifier.get(discovery.as_str())).filter(|answer| answer.status == 200)).json();
     assert_eq!(document["issuer"], url.trim());
-    assert_ne!(run(&account.tenant, "cluster issuer pr-1 disable").ok(), url);
-    assert_eq!(run(&account.tenant, "cluster issuer pr-1 enable").ok(), url);
+    assert_ne!(account.tenant.cli("cluster issuer pr-1 disable").ok(), url);
+    assert_eq!(account.tenant.cli("cluster issuer pr-1 enable").ok(), url);
 }
 
 fn the_address_list_is_set_and_removed(owner: &Tenant) {
-    let list = |words: &str| -> Value { run(owner, &format!("cluster allow pr-1 -o json{words}")).json()["allowedAddresses"].clone() };
+    let list = |words: &str| -> Value { owner.cli(&format!("cluster allow pr-1 -o json{words}")).json()["allowedAddresses"].clone() };
     assert_eq!(list(" 127.0.0.0/8 192.0.2.7"), json!(["127.0.0.0/8", "192.0.2.7"]));
     assert_eq!(list(""), json!(["127.0.0.0/8", "192.0.2.7"]));
     assert_eq!(list(" --all"), json!([]));
 }
 
 fn events_wait_for_a_cluster_that_resumes(owner: &Tenant) {
-    run(owner, "cluster suspend pr-1").ok();
-    until("the cluster has stopped", SOON, || run(owner, "cluster events pr-1").err.contains("cluster resume pr-1").then_some(()));
-    run(owner, "cluster resume pr-1").ok();
-    run(owner, "cluster events pr-1").ok();
+    owner.cli("cluster suspend pr-1").ok();
+    until("the cluster has stopped", SOON, || owner.cli("cluster events pr-1").err.contains("cluster resume pr-1").then_some(()));
+    owner.cli("cluster resume pr-1").ok();
+    owner.cli("cluster events pr-1").ok();
 }
 
 fn a_removed_member_is_refused(company: &Company, account: &Account, job: &Tenant) {
     let owner = &account.tenant;
-    let removed = run(owner, &format!("member remove --user {JOB}"));
+    let removed = owner.cli(&format!("member remove --user {JOB}"));
     assert!(removed.code == 0 && removed.err.contains("wheelhouse cluster audit"), "{removed:?}");
-    assert_eq!(run(owner, &format!("member remove --user {JOB}")).code, 3);
+    assert_eq!(owner.cli(&format!("member remove --user {JOB}")).code, 3);
     until("the job cannot log in", SOON, || (log_in(company, account, job).code != 0).then_some(()));
-    run(owner, "provider remove github").ok();
-    assert_eq!(run(owner, "provider list -o json").json()["items"], json!([]));
+    owner.cli("provider remove github").ok();
+    assert_eq!(owner.cli("provider list -o json").json()["items"], json!([]));
 }
 
 fn a_job_renews_its_login(company: &Company, account: &Account, job: &Tenant) {
     log_in(company, account, job).ok();
-    run(&account.tenant, &format!("api-key revoke --user {JOB}")).ok();
-    assert_eq!(run(job, "cluster token pr-1").code, 4);
+    account.tenant.cli(&format!("api-key revoke --user {JOB}")).ok();
+    assert_eq!(job.cli("cluster token pr-1").code, 4);
     run_with(job, "cluster token pr-1", &[("WHEELHOUSE_ID_TOKEN", job_token(company, account, "42").as_str())]).ok();
-    run(job, "cluster list").ok();
+    job.cli("cluster list").ok();
 
     // A job of three hours on GitHub. A revocation gives the same 401 as the end of an hour.
     let (url, roots) = (format!("{}/idtoken", company.provider.url()), file(job, "roots.crt", company.provider.ca()));
     let runner = [("ACTIONS_ID_TOKEN_REQUEST_URL", url.as_str()), ("ACTIONS_ID_TOKEN_REQUEST_TOKEN", "runner"), ("SSL_CERT_FILE", roots.as_str())];
     for line in ["cluster get pr-1", "cluster token pr-1 --refresh", "node-group list pr-1"] {
-        run(&account.tenant, &format!("api-key revoke --user {JOB}")).ok();
-        until("the login has ended", SOON, || (run(job, "cluster list").code == 4).then_some(()));
+        account.tenant.cli(&format!("api-key revoke --user {JOB}")).ok();
+        until("the login has ended", SOON, || (job.cli("cluster list").code == 4).then_some(()));
         run_with(job, line, &runner).ok();
     }
 }
@@ -198,10 +194,10 @@ fn the_plugin_follows_its_caller(account: &Account) {
     assert_eq!(ask(true), first);
     assert_ne!(ask(true), first, "the same process asks again after a 401");
 
-    let kubeconfig = run(owner, "cluster kubeconfig pr-1 --exec").ok();
+    let kubeconfig = owner.cli("cluster kubeconfig pr-1 --exec").ok();
     assert!(kubeconfig.contains("--key-from-profile"), "{kubeconfig}");
     let profile = kubeconfig.split([' ', '\n', '"', '\'']).find(|word| word.starts_with("--profile=")).expect("it names the profile");
-    let key = run(owner, "api-key create --role viewer --cluster other").ok();
+    let key = owner.cli("api-key create --role viewer --cluster other").ok();
     let with_key = |flags: &str| run_with(owner, &format!("cluster token pr-1 {profile}{flags}"), &[("WHEELHOUSE_API_KEY", key.trim())]);
     with_key(" --key-from-profile").ok();
     let overridden = with_key("");
@@ -223,9 +219,9 @@ fn a_group_admits_every_job_of_a_repository(company: &Company) {
     ] {
         let account = company.sign_up(flag);
         let ca = file(&account.tenant, "ci.crt", company.provider.ca());
-        run(&account.tenant, &format!("provider add ci --{flag} 1 --{flag} 2 --url {} --issuer-ca {ca}", company.provider.url())).ok();
-        run(&account.tenant, &format!("member add --group ci:{repository}:7:{detail}:{review} --role viewer")).ok();
-        assert!(run(&account.tenant, "member add --user ci:ref:* --role viewer").err.contains("not a wildcard"));
+        account.tenant.cli(&format!("provider add ci --{flag} 1 --{flag} 2 --url {} --issuer-ca {ca}", company.provider.url())).ok();
+        account.tenant.cli(&format!("member add --group ci:{repository}:7:{detail}:{review} --role viewer")).ok();
+        assert!(account.tenant.cli("member add --user ci:ref:* --role viewer").err.contains("not a wildcard"));
         for subject in subjects {
             let status = |[id, number, event]: [&str; 3]| {
                 let claims = json!({"aud": account.audience, "sub": subject, owner: id, repository: number, detail: event});
@@ -258,8 +254,8 @@ fn all_jobs_of_the_largest_matrix_are_logged_in_together() {
 }
 
 fn a_namesake_gets_its_own_token(owner: &Tenant) {
-    let before = run(owner, "cluster token pr-1 -o name").ok();
-    run(owner, "cluster delete pr-1 --yes --wait").ok();
-    assert_eq!(run(owner, "cluster create pr-1 --allow 127.0.0.1 --wait -o json").json()["allowedAddresses"], json!(["127.0.0.1"]));
-    assert_ne!(run(owner, "cluster token pr-1 -o name").ok(), before);
+    let before = owner.cli("cluster token pr-1 -o name").ok();
+    owner.cli("cluster delete pr-1 --yes --wait").ok();
+    assert_eq!(owner.cli("cluster create pr-1 --allow 127.0.0.1 --wait -o json").json()["allowedAddresses"], json!(["127.0.0.1"]));
+    assert_ne!(owner.cli("cluster token pr-1 -o name").ok(), before);
 }

@@ -8,7 +8,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde_json::{Value, json};
 use wheelhouse_tests::identity::{PublicIssuer, SOON, VAULT_AUDIENCE, Vault};
-use wheelhouse_tests::{Answer, Https, Kubectl, Ran, Request, Service, Tenant, binary, until};
+use wheelhouse_tests::{Answer, Https, Kubectl, Ran, Request, Service, Tenant, binary, string, until};
 
 const SUBJECT: &str = "system:serviceaccount:default:web";
 const OWN_ISSUER: &str = "https://kubernetes.default.svc.cluster.local";
@@ -31,7 +31,7 @@ fn vault_accepts_a_pod_across_a_rotation_and_refuses_its_clone() {
     let service = Service::start_with(issuer.options());
     let tenant = service.tenant("workloads");
     tenant.run(&["cluster", "create", "shop", WAIT]).ok();
-    let url = text(&tenant.api().get("/v1/clusters/shop").json()["issuer"]);
+    let url = string(&tenant.api().get("/v1/clusters/shop").json()["issuer"]);
     let world = World { shop: tenant.kubectl("shop"), service, issuer, vault, tenant, url };
 
     new_cluster_publishes_its_key(&world);
@@ -49,13 +49,13 @@ fn vault_accepts_a_pod_across_a_rotation_and_refuses_its_clone() {
 
 fn new_cluster_publishes_its_key(world: &World) {
     let api = world.tenant.api();
-    let [account, id] = ["/v1/tenants/me", "/v1/clusters/shop"].map(|path| text(&api.get(path).json()["id"]));
+    let [account, id] = ["/v1/tenants/me", "/v1/clusters/shop"].map(|path| string(&api.get(path).json()["id"]));
     assert_eq!(world.url, format!("{}/{account}/{id}", world.issuer.url()));
     world.keys(&world.url, 1);
 
     let path = format!("/{account}/{id}/.well-known/openid-configuration");
     let document = world.issuer.https().get(&path).json();
-    assert_eq!([text(&document["issuer"]), text(&document["jwks_uri"])], [world.url.clone(), format!("{}/openid/v1/jwks", world.url)]);
+    assert_eq!([string(&document["issuer"]), string(&document["jwks_uri"])], [world.url.clone(), format!("{}/openid/v1/jwks", world.url)]);
     let through_endpoint = Https { address: world.shop.https().address, ..world.issuer.https() };
     assert_eq!(through_endpoint.get(&path).json(), document);
     assert_eq!(world.shop.https().get("/.well-known/openid-configuration").json()["jwks_uri"], document["jwks_uri"]);
@@ -72,7 +72,7 @@ fn annotated_account_gives_its_pod_a_token(world: &World) -> u64 {
     let pod = world.shop.object(&["pod", "web"]);
     assert_eq!(pod["spec"]["containers"][0]["env"][0], json!({"name": "AWS_ROLE_ARN", "value": "arn:aws:iam::111122223333:role/web"}));
     assert_eq!(pod["spec"]["volumes"][1]["projected"]["sources"][0]["serviceAccountToken"]["audience"], "sts.amazonaws.com");
-    text(&pod["metadata"]["resourceVersion"]).parse().expect("a revision")
+    string(&pod["metadata"]["resourceVersion"]).parse().expect("a revision")
 }
 
 fn token_for_another_audience_lasts_a_day_at_most(world: &World) {
@@ -95,7 +95,7 @@ fn clone_has_its_own_url_and_key(world: &World, revision: u64) {
     let copy = world.tenant.kubectl("copy");
     create_pod(&copy);
     let token = pod_token(&copy);
-    let url = text(&part(&token, 1)["iss"]);
+    let url = string(&part(&token, 1)["iss"]);
     assert!(url.starts_with(&world.issuer.url()) && url != world.url, "{url}");
     assert_eq!(part(&token, 1)["sub"], SUBJECT);
     assert_ne!(world.keys(&url, 1), world.keys(&world.url, 1));
@@ -177,7 +177,7 @@ impl World {
     fn keys(&self, url: &str, count: usize) -> Vec<String> {
         until("the keys are published", SOON, || {
             let set: Value = serde_json::from_str(&self.key_set(url).body).ok()?;
-            Some(set["keys"].as_array().filter(|keys| keys.len() == count)?.iter().map(|key| text(&key["kid"])).collect())
+            Some(set["keys"].as_array().filter(|keys| keys.len() == count)?.iter().map(|key| string(&key["kid"])).collect())
         })
     }
 
@@ -189,7 +189,7 @@ impl World {
     fn operator(&self, command: &str, arguments: &[&str]) -> Ran {
         let mut wheelhouse = Command::new(binary("wheelhouse"));
         wheelhouse.args(["key", command, self.id()]).args(arguments).env("WHEELHOUSE_SYSTEM_KUBECONFIG", self.service.operator().path());
-        Ran::of_output(wheelhouse.stdin(Stdio::null()).output().expect("wheelhouse runs"))
+        Ran::of(wheelhouse.stdin(Stdio::null()))
     }
 }
 
@@ -208,9 +208,4 @@ fn pod_token(cluster: &Kubectl) -> String {
 fn part(token: &str, index: usize) -> Value {
     let encoded = token.split('.').nth(index).expect("a token has three parts");
     serde_json::from_slice(&URL_SAFE_NO_PAD.decode(encoded).expect("base64url")).expect("JSON")
-}
-
-#[track_caller]
-fn text(value: &Value) -> String {
-    value.as_str().expect("a string").to_owned()
 }

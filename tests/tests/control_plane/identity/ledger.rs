@@ -24,7 +24,7 @@ pub(super) fn one_command_revokes_what_was_created_inside(account: &Account, own
     bind(&eve, "deploy", &json!({"kind": "ServiceAccount", "namespace": "default", "name": "deploy"}));
     bind(&eve, "public", &json!({"kind": "User", "name": "system:anonymous"}));
 
-    let key = login.with_bearer(text(&post(&login, "/v1/api-keys", &json!({}))["key"]));
+    let key = login.with_bearer(text(&login.post("/v1/api-keys", json!({})).json()["key"]));
     let of_deleted_key = token(&bearer(&owner, &account.cluster_token(&key, "shop")));
     assert_eq!(key.send(&Request::new("DELETE", "/v1/whoami", "")).status, 204);
     let in_disguise = token(&eve.adding_header("Impersonate-User: system:serviceaccount:default:deploy"));
@@ -32,11 +32,11 @@ pub(super) fn one_command_revokes_what_was_created_inside(account: &Account, own
     let admin = certificate(account, &secret, "backdoor", "wheelhouse:cluster-admins");
     let joining = bootstrap_token(&admin);
     let nodes = ["joined", "absent"].map(|name| certificate(account, &joining, &format!("system:node:{name}"), "system:nodes"));
-    post(&nodes[0], "/api/v1/nodes", &json!({"metadata": {"name": "joined"}}));
+    nodes[0].post("/api/v1/nodes", json!({"metadata": {"name": "joined"}})).json();
     let mounted = token_secret(&eve, "mounted");
     let volumes = json!([{"name": "token", "secret": {"secretName": "mounted"}}]);
     let spec = json!({"nodeName": "joined", "serviceAccountName": "deploy", "containers": [{"name": "c", "image": "web"}], "volumes": volumes});
-    let pod = post(&eve, &format!("{DEFAULT}/pods"), &json!({"metadata": {"name": "web"}, "spec": spec}));
+    let pod = eve.post(format!("{DEFAULT}/pods"), json!({"metadata": {"name": "web"}, "spec": spec})).json();
     let for_pod = json!({"boundObjectRef": {"apiVersion": "v1", "kind": "Pod", "name": "web", "uid": pod["metadata"]["uid"]}});
     let [node, absent] = nodes;
     let hers = [token(&admin), of_deleted_key, in_disguise, secret, admin, joining, absent, eve];
@@ -66,7 +66,7 @@ pub(super) fn one_command_revokes_what_was_created_inside(account: &Account, own
             "token Secret default/mounted"
         ]
     );
-    let review = post(&owner, "/apis/authentication.k8s.io/v1/tokenreviews", &json!({"spec": {"token": key_of(&hers[0])}}));
+    let review = owner.post("/apis/authentication.k8s.io/v1/tokenreviews", json!({"spec": {"token": key_of(&hers[0])}})).json();
     assert!(text(&review["status"]["error"]).contains("revoked"), "{review}");
     assert_eq!(others.each_ref().map(status), [200; 4]);
     let renewed = certificate(account, &node, "system:node:joined", "system:nodes");
@@ -78,11 +78,6 @@ pub(super) fn one_command_revokes_what_was_created_inside(account: &Account, own
     owners.run(&["delete", "node", "joined"]).ok();
     revoke();
     until("the deleted node is out", SOON, || ([&node, &renewed, &owner.anonymous()].map(status) == [401, 401, 403]).then_some(()));
-}
-
-#[track_caller]
-fn post(caller: &Https, path: &str, body: &Value) -> Value {
-    caller.send(&Request::new("POST", path, body.to_string())).json()
 }
 
 fn text(value: &Value) -> &str {
@@ -106,7 +101,9 @@ fn filled(caller: &Https, path: &str, pointer: &str) -> String {
 }
 
 fn bind(creator: &Https, name: &str, subject: &Value) {
-    post(creator, BINDINGS, &json!({"metadata": {"name": name}, "roleRef": {"kind": "ClusterRole", "name": "cluster-admin"}, "subjects": [subject]}));
+    creator
+        .post(BINDINGS, json!({"metadata": {"name": name}, "roleRef": {"kind": "ClusterRole", "name": "cluster-admin"}, "subjects": [subject]}))
+        .json();
 }
 
 fn token(creator: &Https) -> Https {
@@ -114,18 +111,18 @@ fn token(creator: &Https) -> Https {
 }
 
 fn token_with(creator: &Https, spec: &Value) -> Https {
-    bearer(creator, text(&post(creator, &format!("{DEFAULT}/serviceaccounts/deploy/token"), &json!({"spec": spec}))["status"]["token"]))
+    bearer(creator, text(&creator.post(format!("{DEFAULT}/serviceaccounts/deploy/token"), json!({"spec": spec})).json()["status"]["token"]))
 }
 
 fn token_secret(creator: &Https, name: &str) -> Https {
     let metadata = json!({"name": name, "annotations": {"kubernetes.io/service-account.name": "deploy"}});
-    post(creator, &format!("{DEFAULT}/secrets"), &json!({"metadata": metadata, "type": "kubernetes.io/service-account-token"}));
+    creator.post(format!("{DEFAULT}/secrets"), json!({"metadata": metadata, "type": "kubernetes.io/service-account-token"})).json();
     bearer(creator, &filled(creator, &format!("{DEFAULT}/secrets/{name}"), "/data/token"))
 }
 
 fn bootstrap_token(creator: &Https) -> Https {
     let made = BootstrapToken::generate(|length| vec![7; length]);
-    post(creator, "/api/v1/namespaces/kube-system/secrets", &made.secret("2999-01-01T00:00:00Z", ""));
+    creator.post("/api/v1/namespaces/kube-system/secrets", &made.secret("2999-01-01T00:00:00Z", "")).json();
     bearer(creator, &made.text())
 }
 
@@ -135,7 +132,7 @@ fn certificate(account: &Account, creator: &Https, user: &str, group: &str) -> H
     let pem = CertificateRequest::create(&Subject::new(user, &[group]), &[], &key).expect("a request");
     let signer = format!("kubernetes.io/kube-apiserver-client{}", if is_node { "-kubelet" } else { "" });
     let spec = json!({"signerName": signer, "usages": ["digital signature", "client auth"], "request": STANDARD.encode(pem)});
-    let mut request = post(creator, REQUESTS, &json!({"metadata": {"generateName": "request-"}, "spec": spec}));
+    let mut request = creator.post(REQUESTS, json!({"metadata": {"generateName": "request-"}, "spec": spec})).json();
     let name = text(&request["metadata"]["name"]).to_owned();
     let path = format!("{REQUESTS}/{name}");
     if !is_node {

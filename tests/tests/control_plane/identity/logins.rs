@@ -6,12 +6,12 @@
 
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
 use wheelhouse_test_support::installed;
 use wheelhouse_tests::identity::{Account, Company, SOON, merged, server_certificate};
-use wheelhouse_tests::{Kubectl, Options, Ran, Tenant, free_port, until};
+use wheelhouse_tests::{Kubectl, Options, Ran, Spawned, Tenant, free_port, until};
 
 const ALICE: &str = "acme:alice@example.com";
 
@@ -26,9 +26,6 @@ struct World {
     /// For `provider.mjs`.
     provider: Value,
 }
-
-/// A running oidc-provider. Killed when dropped.
-struct OidcProvider(Child);
 
 #[test]
 fn a_viewer_logs_in_with_the_companys_provider() {
@@ -119,7 +116,7 @@ fn plugin_logs_in_again(world: &World, alice: &Tenant, kubectl: &Kubectl) {
     world.account.tenant.run(&["api-key", "revoke", "--user", ALICE]).ok();
     until("the revoked login is refused", SOON, || (kubectl.run(&["get", "pods"]).code != 0).then_some(()));
     let mut plugin = alice.command(&["cluster", "token", "shop", "--refresh"]);
-    let refused = Ran::of_output(plugin.output().expect("wheelhouse runs"));
+    let refused = Ran::of(&mut plugin);
     assert!(refused.code == 4 && refused.err.contains("wheelhouse login --account"), "without a terminal it only advises: {refused:?}");
 
     plugin.env("KUBERNETES_EXEC_INFO", json!({"spec": {"interactive": true}}).to_string());
@@ -136,14 +133,14 @@ impl World {
     }
 
     fn script(&self, script: &str, arguments: &[&str]) -> Ran {
-        Ran::of_output(self.node(script).args(arguments).output().expect("node runs"))
+        Ran::of(self.node(script).args(arguments))
     }
 
-    fn start_provider(&self) -> OidcProvider {
+    fn start_provider(&self) -> Spawned {
         let mut node = self.node("provider.mjs");
         node.env("PROVIDER", self.provider.to_string()).stdin(Stdio::piped()).stdout(Stdio::piped());
-        let mut provider = OidcProvider(node.spawn().expect("node runs"));
-        let output = BufReader::new(provider.0.stdout.as_mut().expect("a piped output"));
+        let mut provider = Spawned(node.spawn().expect("node runs"));
+        let output = BufReader::new(provider.stdout.as_mut().expect("a piped output"));
         assert!(output.lines().map_while(Result::ok).any(|line| line == "listening"), "oidc-provider has ended");
         provider
     }
@@ -163,12 +160,5 @@ impl World {
             err += &(line + "\n");
         }
         Ran { err, ..Ran::of_output(cli.wait_with_output().expect("wheelhouse ends")) }
-    }
-}
-
-impl Drop for OidcProvider {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
     }
 }

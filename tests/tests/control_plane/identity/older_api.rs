@@ -1,15 +1,12 @@
 //! The previous release's tenant API enforces the roles of this build's keys and sessions.
 
 use std::path::PathBuf;
-use std::process::{Child, Command};
+use std::process::Command;
 
 use wheelhouse_tests::identity::{Company, SOON, key_of};
-use wheelhouse_tests::{Https, Request, free_port, until};
+use wheelhouse_tests::{Https, Request, Spawned, free_port, until};
 
 use super::roles::signed_in;
-
-/// Killed when dropped.
-struct Older(Child);
 
 #[test]
 #[ignore = "needs an older build; run by `make upgrade-test`"]
@@ -24,7 +21,7 @@ fn rolling_upgrade_gives_a_viewer_no_more_rights_at_an_older_tenant_api() {
     let files =
         "--kubeconfig=host-a/credentials/tenant-api.kubeconfig --operator-key=host-a/operator.key --tls-cert=api/tls.crt --tls-key=api/tls.key";
     let mut command = Command::new(program);
-    let _older = Older(command.args(["--listen", &address]).args(files.split(' ')).current_dir(company.service.data()).spawn().expect("it starts"));
+    let _older = Spawned(command.args(["--listen", &address]).args(files.split(' ')).current_dir(company.service.data()).spawn().expect("it starts"));
     let at_older = |caller: Https, path: &str| Https { address: address.clone(), ..caller }.get(path).status;
     until("the older tenant API accepts the owner's key", SOON, || (at_older(account.api.clone(), "/v1/clusters") == 200).then_some(()));
     assert_eq!(at_older(signed_in(&account.api), "/clusters"), 200, "an owner's session works at both");
@@ -38,12 +35,5 @@ fn rolling_upgrade_gives_a_viewer_no_more_rights_at_an_older_tenant_api() {
         }
         let session = signed_in(&viewer);
         assert_eq!([session.get("/clusters").status, at_older(session, "/clusters")], [200; 2]);
-    }
-}
-
-impl Drop for Older {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
     }
 }

@@ -94,7 +94,7 @@ fn a_bad_provider_is_refused_with_its_cause(company: &Company, second: &Provider
 fn a_test_names_the_user_or_the_rule(company: &Company) {
     let account = company.account_with("tester", json!({"claimValidationRules": [{"expression": "claims.sub != 'root'"}]}));
     account.add_group("sre", "admin", &["pr-*"]);
-    let test = |token: String| account.api.send(&Request::new("POST", format!("{ACME}/test"), json!({"token": token}).to_string())).json();
+    let test = |token: String| account.api.post(format!("{ACME}/test"), json!({"token": token})).json();
     let accepted = test(account.id_token("ada", &["sre", "system:masters"]) + "\r\n");
     assert_eq!((&accepted["user"], &accepted["groups"]), (&json!("acme:ada"), &json!(["acme:sre", "acme:system:masters"])));
     assert_eq!(accepted["grants"], json!([{"role": "admin", "clusters": ["pr-*"]}]));

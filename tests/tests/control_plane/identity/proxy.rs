@@ -2,21 +2,11 @@
 
 use std::fs;
 use std::net::TcpStream;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use serde_json::json;
 use wheelhouse_tests::identity::{Company, Provider, SOON, merged};
-use wheelhouse_tests::{Options, Ran, Terraform, free_port, until};
-
-/// Killed when dropped.
-struct Tinyproxy(Child);
-
-impl Drop for Tinyproxy {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
+use wheelhouse_tests::{Options, Ran, Spawned, Terraform, free_port, until};
 
 #[test]
 fn clients_and_calls_outside_use_a_proxy_and_the_filter_still_applies() {
@@ -25,7 +15,7 @@ fn clients_and_calls_outside_use_a_proxy_and_the_filter_still_applies() {
     let (settings, log) = (folder.path().join("conf"), folder.path().join("log"));
     fs::write(&settings, format!("Listen 127.0.0.1\nPort {port}\nBasicAuth user secret\nLogFile \"{}\"\n", log.display()))
         .expect("the file is written");
-    let _proxy = Tinyproxy(Command::new(program).args(["-d", "-c"]).arg(&settings).stdout(Stdio::null()).spawn().expect("tinyproxy starts"));
+    let _proxy = Spawned(Command::new(program).args(["-d", "-c"]).arg(&settings).stdout(Stdio::null()).spawn().expect("tinyproxy starts"));
     until("the proxy listens", SOON, || TcpStream::connect(("127.0.0.1", port)).ok());
     let url = |password: &str| format!("http://user:{password}@127.0.0.1:{port}");
     let tunnels = |target: &str| fs::read_to_string(&log).expect("a log").matches(&format!(": CONNECT {target}")).count();
@@ -40,7 +30,7 @@ fn clients_and_calls_outside_use_a_proxy_and_the_filter_still_applies() {
     let endpoint = company.service.api_url().replace("127.0.0.1", "LOCALHOST");
     let whoami = |endpoint: &str, password: &str, exceptions: &str| {
         let mut command = account.tenant.command(&["whoami", "--endpoint", endpoint]);
-        Ran::of_output(command.env("HTTPS_PROXY", url(password)).env("NO_PROXY", exceptions).output().expect("the program runs"))
+        Ran::of(command.env("HTTPS_PROXY", url(password)).env("NO_PROXY", exceptions))
     };
     whoami(&endpoint, "secret", "other.test").ok();
     let refused = whoami(&endpoint, "wrong", "other.test");

@@ -5,10 +5,9 @@ use std::process::Command;
 use serde_json::Value;
 use wheelhouse_base::{Clock, Moment, Span, SystemClock};
 use wheelhouse_tests::process::HOSTS;
-use wheelhouse_tests::{Ran, binary, holds, observe, until};
+use wheelhouse_tests::{Ran, binary, has_reason, holds, observe, until};
 
 use super::load::{self, names_in};
-use super::operations::has_reason;
 use super::stopped::Stopped;
 use super::world::{LIMIT, World};
 
@@ -82,7 +81,7 @@ impl World {
             self.system_objects("clusters").iter().all(|cluster| holds(cluster, "Archived")).then_some(())?;
             let mut command = Command::new(binary("wheelhouse-host"));
             command.args(["check-archive", &self.archive, "--key", &self.path("recovery.key")]);
-            let ran = Ran::of_output(command.output().unwrap());
+            let ran = Ran::of(&mut command);
             let suspended = self.stopped.iter().filter(|(how, _)| *how == Stopped::Suspended).map(|(_, cluster)| cluster);
             (ran.code == 0 && self.clusters.iter().chain(suspended).all(|cluster| ran.out.contains(&format!("/{}, ", cluster.name)))).then_some(())
         });

@@ -80,7 +80,7 @@ impl World {
         let mut proxy = proxy.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
         let mut save = Command::new(etcdctl);
         save.args(["--endpoints", &address, "--command-timeout=20s", "snapshot", "save", &file]);
-        until("the snapshot is saved", LIMIT, || (Ran::of_output(save.output().unwrap()).code == 0).then_some(()));
+        until("the snapshot is saved", LIMIT, || (Ran::of(&mut save).code == 0).then_some(()));
         proxy.kill().unwrap();
         proxy.wait().unwrap();
         file

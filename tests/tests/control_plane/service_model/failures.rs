@@ -73,7 +73,7 @@ impl World {
                 let device = File::options().read(true).write(true).open("/dev/fuse").unwrap();
                 let mut mount = Command::new("mount");
                 mount.args(["-inc", "-t", "fuse", "-o", "fd=0,rootmode=40000,user_id=0,group_id=0,allow_other", "hanging", &self.archive]);
-                Ran::of_output(mount.stdin(device.try_clone().unwrap()).output().unwrap()).ok();
+                Ran::of(mount.stdin(device.try_clone().unwrap())).ok();
                 self.hanging_bucket = Some(device);
             }
             Failure::BucketEmptied => {

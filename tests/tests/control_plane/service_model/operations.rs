@@ -10,7 +10,7 @@ use wheelhouse_base::{Clock, Moment, SystemClock};
 use wheelhouse_schema::Minor;
 use wheelhouse_tests::process::HOSTS;
 use wheelhouse_tests::trail::{Acknowledged, author};
-use wheelhouse_tests::{Machine, Options, Process, Service, holds, until};
+use wheelhouse_tests::{Machine, Options, Process, Service, has_reason, holds, until};
 
 use super::history::Bounds;
 use super::plan::{Failure, Operation, Step};
@@ -285,8 +285,4 @@ impl World {
         work();
         hosts.iter().for_each(|host| host.signal("CONT").unwrap());
     }
-}
-
-pub fn has_reason(cluster: &Value, reason: &str) -> bool {
-    cluster["status"]["conditions"].as_array().into_iter().flatten().any(|condition| condition["reason"] == reason)
 }

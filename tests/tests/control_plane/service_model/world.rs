@@ -201,7 +201,7 @@ impl World {
     }
 
     pub fn operator(&self, args: &[&str]) -> Ran {
-        Ran::of_output(self.operator_command(args).output().unwrap())
+        Ran::of(self.operator_command(args))
     }
 
     pub fn operator_command(&self, args: &[&str]) -> Command {
@@ -245,5 +245,5 @@ impl World {
 
 /// Runs one of the system's programs.
 pub fn run(program: &str, args: &[&str]) {
-    Ran::of_output(Command::new(program).args(args).output().unwrap()).ok();
+    Ran::of(Command::new(program).args(args)).ok();
 }

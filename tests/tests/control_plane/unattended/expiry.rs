@@ -10,7 +10,7 @@ use wheelhouse_tests::process::HOSTS;
 use wheelhouse_tests::unattended::{expire_in, operator};
 use wheelhouse_tests::{Machine, Options, Ran, Request, Service, Tenant, binary, clock, holds, observe, until};
 
-use super::{SOON, assert_refused, author_of_act, until_notified};
+use super::{SOON, author_of_act, until_notified};
 
 fn time(text: &Value) -> Option<Timestamp> {
     match text.as_str()?.parse() {
@@ -33,7 +33,7 @@ fn run_recipe(service: &Service, key: &str) -> Ran {
     let path = format!("{}:{}", binary("wheelhouse").parent().unwrap().display(), std::env::var("PATH").unwrap());
     let mut shell = Command::new("sh");
     shell.arg("-c").arg(format!("#{script}")).current_dir(folder.path()).env("HOME", folder.path()).env("XDG_CONFIG_HOME", job.config());
-    Ran::of_output(shell.envs([("PATH", path.as_str()), ("CI_KEY", key), ("PULL_REQUEST", "412")]).env_remove("KUBECONFIG").output().unwrap())
+    Ran::of(shell.envs([("PATH", path.as_str()), ("CI_KEY", key), ("PULL_REQUEST", "412")]).env_remove("KUBECONFIG"))
 }
 
 #[test]
@@ -52,7 +52,7 @@ fn cluster_of_a_killed_job_is_announced_deleted_in_its_authors_name_and_can_be_u
     job.run(&["cluster", "extend", "pr-412", "--ttl=1m"]).ok();
     let expires = time(&owner.api().get("/v1/clusters/pr-412").json()["expiresAt"]).unwrap();
     assert!(owner.run(&["cluster", "list"]).ok().contains("EXPIRES IN"));
-    let unchanged = owner.api().send(&Request::new("POST", "/v1/clusters/pr-412/upgrade", json!({"to": DEFAULT_VERSION}).to_string())).json();
+    let unchanged = owner.api().post("/v1/clusters/pr-412/upgrade", json!({"to": DEFAULT_VERSION})).json();
     assert_eq!(time(&unchanged["cluster"]["expiresAt"]), Some(expires));
 
     limits_hold(&owner, &job);
@@ -74,14 +74,14 @@ fn cluster_of_a_killed_job_is_announced_deleted_in_its_authors_name_and_can_be_u
 }
 
 fn limits_hold(owner: &Tenant, job: &Tenant) {
-    assert_refused(job.run(&["cluster", "create", "pr-1", "--ttl=9h"]), "at most 8h");
-    assert_refused(job.run(&["cluster", "create", "pr-1", "--ttl=none"]), "at most 8h");
-    assert_refused(job.run(&["cluster", "create", "pr-1", "--deletion-protection"]), "must have a time to live");
-    assert_refused(owner.run(&["cluster", "create", "pr-1", "--deletion-protection", "--ttl=1h"]), "--ttl none");
-    assert_refused(job.run(&["cluster", "extend", "pr-412", "--ttl=none"]), "at most 8h");
-    assert_refused(owner.run(&["cluster", "protect", "pr-412"]), "exclude each other");
-    assert_refused(owner.run(&["cluster", "settings", "golden", "expiresAt=2020-01-01"]), "1 minute to 30 days");
-    assert_eq!(owner.api().send(&Request::new("POST", "/v1/clusters", json!({"name": "a", "ttlSeconds": u64::MAX}).to_string())).status, 422);
+    job.run(&["cluster", "create", "pr-1", "--ttl=9h"]).assert_refused("at most 8h");
+    job.run(&["cluster", "create", "pr-1", "--ttl=none"]).assert_refused("at most 8h");
+    job.run(&["cluster", "create", "pr-1", "--deletion-protection"]).assert_refused("must have a time to live");
+    owner.run(&["cluster", "create", "pr-1", "--deletion-protection", "--ttl=1h"]).assert_refused("--ttl none");
+    job.run(&["cluster", "extend", "pr-412", "--ttl=none"]).assert_refused("at most 8h");
+    owner.run(&["cluster", "protect", "pr-412"]).assert_refused("exclude each other");
+    owner.run(&["cluster", "settings", "golden", "expiresAt=2020-01-01"]).assert_refused("1 minute to 30 days");
+    assert_eq!(owner.api().post("/v1/clusters", json!({"name": "a", "ttlSeconds": u64::MAX})).status, 422);
 
     let created = |tenant: &Tenant, flags: &[&str]| {
         tenant.run(&[&["cluster", "create", "pr-1"], flags].concat()).ok();

@@ -10,14 +10,9 @@ mod versions;
 use std::time::Duration;
 
 use serde_json::Value;
-use wheelhouse_tests::{Ran, Tenant, observe, until};
+use wheelhouse_tests::{Tenant, observe, until};
 
 const SOON: Duration = Duration::from_secs(120);
-
-#[track_caller]
-fn assert_refused(ran: Ran, reason: &str) {
-    assert!(ran.code != 0 && ran.err.contains(reason), "expected {reason:?}: {}{}", ran.out, ran.err);
-}
 
 /// Waits for the last event of an automatic act in the account's log, and returns its user.
 fn author_of_act(tenant: &Tenant, text: &str) -> String {

@@ -7,7 +7,7 @@ use wheelhouse_base::{Clock, SystemClock, Timestamp};
 use wheelhouse_tests::unattended::{open_window, task, until_task};
 use wheelhouse_tests::{Kubectl, Options, Service, clock, holds, until};
 
-use super::{SOON, assert_refused, author_of_act, until_notified};
+use super::{SOON, author_of_act, until_notified};
 
 /// 2027-03-02, a day after v1.35 is deprecated.
 const DEPRECATED: i64 = 1_803_945_600;
@@ -52,7 +52,7 @@ fn window_upgrades_a_deprecated_version_once_and_its_manifest_stays_in_sync() {
     let send = |verb: &str, manifest: &Value| kubectl.feed(&[verb, "--server-side", "-f", "-"], &manifest.to_string());
     send("apply", &manifest).ok();
     tenant.run(&["cluster", "get", "shop", "--wait"]).ok();
-    assert_refused(tenant.run(&["cluster", "settings", "shop", "maintenanceWindow=Sat 02:00-02:00 UTC"]), "Sat 02:00-06:00 Europe/Berlin");
+    tenant.run(&["cluster", "settings", "shop", "maintenanceWindow=Sat 02:00-02:00 UTC"]).assert_refused("Sat 02:00-06:00 Europe/Berlin");
 
     let window = open_window(calendar.deprecate());
     manifest["spec"]["autoUpgrade"] = json!(["version"]);
@@ -67,7 +67,7 @@ fn window_upgrades_a_deprecated_version_once_and_its_manifest_stays_in_sync() {
     until_task(&tenant, "shop", "version", "Done", "from v1.35 to v1.36");
     assert_eq!(task(&tenant, "shop", "next", "version")["message"], "v1.36 is not below the default version");
     assert_eq!(author_of_act(&tenant, "automatic, for autoUpgrade"), format!("key:{}", key["id"].as_str().unwrap()));
-    assert_refused(tenant.run(&["cluster", "rollback", "shop"]), "autoUpgrade");
+    tenant.run(&["cluster", "rollback", "shop"]).assert_refused("autoUpgrade");
 
     let upgrade = tenant.api().get("/v1/clusters/shop").json()["upgrade"].clone();
     for version in ["v1.35", "v1.36"] {

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use wheelhouse_tests::process::HOSTS;
 use wheelhouse_tests::{Machine, Options, Request, Service, until};
 
-use super::{SOON, assert_fails, assert_runs, cli, cluster};
+use super::{SOON, assert_fails, assert_runs, cluster};
 
 const MACHINES: [&str; 3] = ["host-d", "host-e", "host-f"];
 
@@ -13,8 +13,8 @@ fn the_minor_survives_unloading_and_a_restart() {
     let environment = ["WHEELHOUSE_UNLOAD_AFTER_SECONDS", "WHEELHOUSE_PARK_AFTER_SECONDS"].map(|name| (name, "1".to_owned())).into();
     let mut service = Service::start_with(Options { environment, ..Options::default() });
     let tenant = service.tenant("first");
-    cli(&tenant, "cluster create old --version=1.35 --wait=2m").ok();
-    cli(&tenant, "cluster create shop --wait=2m").ok();
+    tenant.cli("cluster create old --version=1.35 --wait=2m").ok();
+    tenant.cli("cluster create shop --wait=2m").ok();
     let until_unloaded = |service: &Service| {
         let has_unloaded_both = |host: &&str| service.metrics(host).lines().any(|line| line == "wheelhouse_host_replicas_unloaded 2");
         until("both clusters are unloaded", SOON, || HOSTS.iter().all(has_unloaded_both).then_some(()));
@@ -25,7 +25,7 @@ fn the_minor_survives_unloading_and_a_restart() {
     };
 
     until_unloaded(&service);
-    cli(&tenant, "cluster upgrade shop").ok();
+    tenant.cli("cluster upgrade shop").ok();
     until_unloaded(&service);
     assert_both_run();
 
@@ -33,7 +33,7 @@ fn the_minor_survives_unloading_and_a_restart() {
     service.up();
     assert_both_run();
     until_unloaded(&service);
-    cli(&tenant, "cluster rollback shop").ok();
+    tenant.cli("cluster rollback shop").ok();
     assert_runs(&tenant, "shop", "v1.36");
 }
 
@@ -49,7 +49,7 @@ fn an_order_excludes_others_and_outlives_its_leader() {
     for host in HOSTS {
         tenant.run(&["host", "--kubeconfig", &operator.path().display().to_string(), "cordon", host]).ok();
     }
-    cli(&tenant, "cluster create shop --wait=2m").ok();
+    tenant.cli("cluster create shop --wait=2m").ok();
     let leader = until("three replicas vote, and one leads", SOON, || {
         let list = operator.object(&["clusters", "-A"]);
         let status = &list["items"].as_array()?.iter().find(|cluster| cluster["metadata"]["name"] == "shop")?["status"];
@@ -72,7 +72,7 @@ fn an_order_excludes_others_and_outlives_its_leader() {
         let refused = post(route, body);
         assert!(refused.status == 409 && refused.body.contains("wait"), "{route}: {refused:?}");
     }
-    assert_fails(&cli(&tenant, "cluster suspend shop"), "wait until that has ended");
+    assert_fails(&tenant.cli("cluster suspend shop"), "wait until that has ended");
     assert_eq!(record()["minor"], "v1.36");
 
     // A second member that is down and not yet prepared would hold the order again.

@@ -31,13 +31,8 @@ use wheelhouse_tests::{Kubectl, Ran, Tenant, until};
 
 const SOON: Duration = Duration::from_secs(90);
 
-/// Runs a command whose arguments contain no spaces.
-fn cli(tenant: &Tenant, command: &str) -> Ran {
-    tenant.run(&command.split(' ').collect::<Vec<_>>())
-}
-
 fn cluster(tenant: &Tenant, name: &str) -> Value {
-    cli(tenant, &format!("cluster get {name} -o json")).json()
+    tenant.cli(&format!("cluster get {name} -o json")).json()
 }
 
 #[track_caller]
@@ -49,7 +44,7 @@ fn assert_fails(ran: &Ran, reason: &str) {
 #[track_caller]
 fn assert_runs(tenant: &Tenant, name: &str, version: &str) {
     assert_eq!(cluster(tenant, name)["version"], version, "{name}");
-    let kubeconfig = || Some(cli(tenant, &format!("cluster kubeconfig {name}"))).filter(|ran| ran.code == 0);
+    let kubeconfig = || Some(tenant.cli(&format!("cluster kubeconfig {name}"))).filter(|ran| ran.code == 0);
     let path = tenant.config().join(format!("{name}.kubeconfig"));
     std::fs::write(&path, until(&format!("{name} issues a kubeconfig"), SOON, kubeconfig).out).unwrap();
     let api = Kubectl::with_kubeconfig(path).https();

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use tokio::runtime::Runtime;
 use wheelhouse_tests::{Faults, Kubectl, Service, Tenant, Traffic, until, workload};
 
-use super::{SOON, assert_fails, assert_runs, cli, cluster};
+use super::{SOON, assert_fails, assert_runs, cluster};
 
 /// Resources, and the first version that has each.
 const RESOURCES: [(&str, &str); 6] = [
@@ -23,7 +23,7 @@ fn a_cluster_goes_up_and_back_without_an_interruption() {
     let service = Service::start();
     let tenant = service.tenant("first");
     for (name, flag, version) in [("shop", " --version=1.35", "v1.35"), ("plain", "", "v1.36"), ("new", " --version=v1.37", "v1.37")] {
-        cli(&tenant, &format!("cluster create {name} --wait=2m{flag}")).ok();
+        tenant.cli(&format!("cluster create {name} --wait=2m{flag}")).ok();
         assert_runs(&tenant, name, version);
         assert_discovers(&tenant.kubectl(name), version);
     }
@@ -36,20 +36,20 @@ fn a_cluster_goes_up_and_back_without_an_interruption() {
     let mut traffic = runtime.block_on(Traffic::start(&shop.kubeconfig(), 3)).unwrap();
     for (round, (command, version)) in ROUTES.into_iter().enumerate() {
         if version == "v1.37" {
-            let report = cli(&tenant, "cluster upgrade shop --rehearse -o json").json();
+            let report = tenant.cli("cluster upgrade shop --rehearse -o json").json();
             assert_eq!(json!([report["to"], report["refused"], report["rollbackFailure"]]), json!([version, {}, null]), "{report}");
         }
-        let (from, check) = (cluster(&tenant, "shop")["version"].take(), cli(&tenant, &format!("cluster {command} shop --dry-run -o json")).json());
+        let (from, check) = (cluster(&tenant, "shop")["version"].take(), tenant.cli(&format!("cluster {command} shop --dry-run -o json")).json());
         assert_eq!(json!([check["to"], check["blocked"], cluster(&tenant, "shop")["version"]]), json!([version, false, from]), "{check}");
 
-        cli(&tenant, &format!("cluster {command} shop")).ok();
+        tenant.cli(&format!("cluster {command} shop")).ok();
         assert_runs(&tenant, "shop", version);
         assert_discovers(&shop, version);
         rewrite_workloads(&shop, round + 1);
         assert_eq!(dependents(&shop), before, "after the {command} to {version}");
         assert_eq!(runtime.block_on(traffic.faults()), Faults::default(), "after the {command} to {version}");
     }
-    assert_fails(&cli(&tenant, "cluster rollback shop"), "no upgrade to roll back");
+    assert_fails(&tenant.cli("cluster rollback shop"), "no upgrade to roll back");
     assert_runs(&tenant, "plain", "v1.36");
     requests_that_the_next_minor_refuses_block_it(&tenant);
 }
@@ -64,7 +64,7 @@ fn assert_discovers(kubectl: &Kubectl, version: &str) {
 }
 
 fn refusals_change_nothing(tenant: &Tenant) {
-    let orders = || cli(tenant, "cluster list -o json").json()["items"].as_array().unwrap().iter().map(order).collect::<Vec<_>>();
+    let orders = || tenant.cli("cluster list -o json").json()["items"].as_array().unwrap().iter().map(order).collect::<Vec<_>>();
     let before = orders();
     for (command, reason) in [
         ("create old --version=1.34", "v1.35"),
@@ -74,7 +74,7 @@ fn refusals_change_nothing(tenant: &Tenant) {
         ("rollback new", "no upgrade to roll back"),
         ("create copy --from=new --version=1.36", "cannot be older"),
     ] {
-        assert_fails(&cli(tenant, &format!("cluster {command}")), reason);
+        assert_fails(&tenant.cli(&format!("cluster {command}")), reason);
     }
     assert_eq!(orders(), before);
 }
@@ -110,7 +110,7 @@ fn dependents(kubectl: &Kubectl) -> String {
 }
 
 fn requests_that_the_next_minor_refuses_block_it(tenant: &Tenant) {
-    cli(tenant, "cluster create lenient --version=1.35 --wait=2m").ok();
+    tenant.cli("cluster create lenient --version=1.35 --wait=2m").ok();
     let kubectl = tenant.kubectl("lenient");
     let policy = |name: &str| {
         let spec = json!({"podSelector": {}, "ingress": [{"from": [{"ipBlock": {"cidr": "10.0.0.5/24"}}]}]});
@@ -118,12 +118,12 @@ fn requests_that_the_next_minor_refuses_block_it(tenant: &Tenant) {
     };
     kubectl.apply(&policy("host-bits"));
     // The replica that took the write stores its count afterwards.
-    let check = until("the check blocks", SOON, || Some(cli(tenant, "cluster upgrade lenient --dry-run")).filter(|ran| ran.code != 0));
+    let check = until("the check blocks", SOON, || Some(tenant.cli("cluster upgrade lenient --dry-run")).filter(|ran| ran.code != 0));
     assert_fails(&check, "StrictIPCIDRValidation");
-    assert_fails(&cli(tenant, "cluster upgrade lenient"), "host-bits");
+    assert_fails(&tenant.cli("cluster upgrade lenient"), "host-bits");
     assert_eq!(order(&cluster(tenant, "lenient")), json!(["lenient", "v1.35", null]));
 
-    cli(tenant, "cluster upgrade lenient --force").ok();
+    tenant.cli("cluster upgrade lenient --force").ok();
     kubectl.run(&["label", "networkpolicy", "host-bits", "still=editable"]).ok();
     assert_fails(&kubectl.feed(&["create", "-f", "-"], &policy("another").to_string()), "10.0.0.5/24");
 }

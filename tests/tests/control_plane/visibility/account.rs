@@ -24,7 +24,7 @@ fn a_tenant_sees_who_did_what_and_undoes_it() {
     let company = Company::start();
     let (own, other) = (company.account("own"), company.sign_up("other"));
     let kubectl = own.cluster("shop");
-    let made = send(&own.api, "POST", "/v1/api-keys", json!({"description": "deploy bot"})).json();
+    let made = own.api.call("POST", "/v1/api-keys", json!({"description": "deploy bot"})).json();
     let (id, key) = (made["id"].as_str().unwrap().to_owned(), made["key"].as_str().unwrap());
     let second = Colleague { user: format!("key:{id}"), id, api: own.api.with_bearer(key), cli: own.tenant.with_key(key) };
 
@@ -39,10 +39,6 @@ fn a_tenant_sees_who_did_what_and_undoes_it() {
     follow_prints_the_newest_and_waits(&own);
     owners_set_the_policy(&own);
     terraform_sets_and_resets_the_policy(&own);
-}
-
-fn send(caller: &Https, method: &str, path: &str, body: Value) -> Answer {
-    caller.send(&Request::new(method, path, body.to_string()))
 }
 
 fn form_token(page: &Answer) -> &str {

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::net::TcpStream;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use aws_lc_rs::hmac;
 use base64::Engine;
@@ -13,9 +13,9 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 use wheelhouse_tests::identity::merged;
 use wheelhouse_tests::webhook::{Behaviour, Webhook};
-use wheelhouse_tests::{Answer, Https, Options, Ran, Request, Service, Terraform, free_port, observe, until};
+use wheelhouse_tests::{Answer, Https, Options, Ran, Request, Service, Spawned, Terraform, free_port, observe, until};
 
-use super::{SOON, annotation, create, until_event};
+use super::{SOON, annotation, until_event};
 
 const KEY: &[u8] = b"0123456789abcdefghijklmnopqrstuv";
 
@@ -50,7 +50,7 @@ pub(super) fn is_about(event: &Value, object: &str) -> bool {
 fn a_destination_that_an_owner_removes_first_receives_everything_up_to_its_own_removal() {
     let (service, webhook) = start();
     let tenant = service.tenant("acme");
-    let shop = create(&tenant, "shop");
+    let shop = tenant.create_cluster("shop");
     shop.run(&["create", "configmap", "too-early"]).ok();
     // An event that is still on its way may follow the destination's first in the log.
     until_event(&tenant.api(), "/v1/clusters/shop/audit?verb=create&resource=configmaps", "the write is in the log", |event| {
@@ -138,7 +138,7 @@ fn a_destination_that_hangs_or_points_inward_holds_up_only_itself() {
 fn a_restarted_service_delivers_what_an_idle_cluster_has_pending() {
     let (mut service, webhook) = start();
     let tenant = service.tenant("acme");
-    let shop = create(&tenant, "shop");
+    let shop = tenant.create_cluster("shop");
     add(&tenant.api(), &webhook.destination("siem")).json();
     webhook.behave("siem", Behaviour::Answer(503, String::new()));
     shop.run(&["create", "configmap", "pending"]).ok();
@@ -174,7 +174,7 @@ fn terraform_manages_a_destination_and_notices_a_change_outside() {
 }
 
 pub(super) struct Moto {
-    server: Child,
+    _server: Spawned,
     pub url: String,
 }
 
@@ -183,7 +183,8 @@ impl Moto {
         let (program, port) = (wheelhouse_test_support::installed("moto", &[])?, free_port());
         let mut command = Command::new(program);
         command.args(["-H", "127.0.0.1", "-p", &port.to_string()]).env("AWS_EC2_METADATA_DISABLED", "true");
-        let moto = Self { server: command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap(), url: format!("http://127.0.0.1:{port}") };
+        let moto =
+            Self { _server: Spawned(command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap()), url: format!("http://127.0.0.1:{port}") };
         until("moto listens", SOON, || TcpStream::connect(("127.0.0.1", port)).ok());
         Some(moto)
     }
@@ -196,22 +197,15 @@ impl Moto {
     }
 
     pub fn send(&self, method: &str, path: &str) -> String {
-        Ran::of_output(self.curl(method, path).output().unwrap()).ok()
+        Ran::of(self.curl(method, path)).ok()
     }
 
     /// The lines of a compressed object of the bucket `audit`.
     fn events(&self, key: &str) -> Vec<Value> {
         let file = tempfile::NamedTempFile::new().unwrap();
-        Ran::of_output(self.curl("GET", &format!("/audit/{key}")).arg("-o").arg(file.path()).output().unwrap()).ok();
-        let lines = Ran::of_output(Command::new("gzip").arg("-dc").stdin(fs::File::open(&file).unwrap()).output().unwrap()).ok();
+        Ran::of(self.curl("GET", &format!("/audit/{key}")).arg("-o").arg(file.path())).ok();
+        let lines = Ran::of(Command::new("gzip").arg("-dc").stdin(fs::File::open(&file).unwrap())).ok();
         lines.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
-    }
-}
-
-impl Drop for Moto {
-    fn drop(&mut self) {
-        let _ = self.server.kill();
-        let _ = self.server.wait();
     }
 }
 

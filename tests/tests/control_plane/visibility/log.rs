@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use wheelhouse_tests::process::HOSTS;
 use wheelhouse_tests::{Https, Machine, Request, Service, Tenant, until};
 
-use super::{SOON, annotation, create, events, until_event};
+use super::{SOON, annotation, events, until_event};
 
 const LOG: &str = "/v1/clusters/shop/audit";
 const CONFIG_MAPS: &str = "/api/v1/namespaces/default/configmaps";
@@ -53,7 +53,7 @@ fn log_keeps_every_write_and_only_a_kill_is_a_gap() {
     // Each stop must find events that are not uploaded yet.
     let mut service = Service::start_with_default_timers();
     let tenant = service.tenant("acme");
-    let (cluster, api) = (create(&tenant, "shop").https(), tenant.api());
+    let (cluster, api) = (tenant.create_cluster("shop").https(), tenant.api());
 
     write(&cluster, "before-restart");
     service.stop();
@@ -118,7 +118,7 @@ fn host_that_burns_just_after_a_deletion_hides_nothing_and_a_move_is_not_a_gap()
     // The host must burn before its last events are uploaded.
     let service = Service::start_with_default_timers();
     let tenant = service.tenant("acme");
-    let (cluster, api) = (create(&tenant, "shop").https(), tenant.api());
+    let (cluster, api) = (tenant.create_cluster("shop").https(), tenant.api());
     let burning = Machine::join(&service, "host-d");
     write(&on_replica(&cluster, replica_on(&service, "host-c")), "before-move");
     evacuate(&service, &tenant, "host-c");

@@ -8,7 +8,7 @@ use wheelhouse_tests::{Machine, Process, Request, Service, until};
 
 use super::destinations::{add, is_about, start, until_received};
 use super::log::{evacuate, replica_on};
-use super::{SOON, annotation, create, events, until_event, until_operator_changes};
+use super::{SOON, annotation, events, until_event, until_operator_changes};
 
 /// Selects the keys of deleted clusters whose logs are not closed yet.
 const OPEN: &str = "--selector=fleet.wheelhouse.dev/audit-open";
@@ -35,7 +35,7 @@ fn killed_tenant_api_has_recorded_every_call_that_it_answered() {
 fn deleted_clusters_events_are_delivered_after_a_restart_or_become_a_gap() {
     let (mut service, webhook) = start();
     let tenant = service.tenant("acme");
-    let (shop, api) = (create(&tenant, "shop"), tenant.api());
+    let (shop, api) = (tenant.create_cluster("shop"), tenant.api());
     for name in ["returns", "dead"] {
         add(&api, &webhook.destination(name)).json();
         webhook.behave(name, Behaviour::Answer(503, String::new()));
@@ -63,7 +63,7 @@ fn deleted_clusters_events_are_delivered_after_a_restart_or_become_a_gap() {
 fn replica_that_is_lost_just_before_a_deletion_is_a_gap_without_an_undelete() {
     let (service, webhook) = start();
     let tenant = service.tenant("acme");
-    create(&tenant, "shop");
+    tenant.create_cluster("shop");
     let api = tenant.api();
     add(&api, &webhook.destination("siem")).json();
     let burning = Machine::join(&service, "host-d");

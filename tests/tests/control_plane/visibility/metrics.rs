@@ -6,7 +6,7 @@ use serde_json::json;
 use wheelhouse_tests::process::HOSTS;
 use wheelhouse_tests::{Https, Kubectl, Options, Request, Service, until};
 
-use super::{SOON, create};
+use super::SOON;
 
 /// The values of the series that start with `family{` and contain `labels`.
 fn values(page: &str, family: &str, labels: &str) -> Vec<f64> {
@@ -39,7 +39,7 @@ fn one_scrape_shows_all_replicas_and_leaves_the_others_idle() {
     let environment = ["WHEELHOUSE_UNLOAD_AFTER_SECONDS", "WHEELHOUSE_PARK_AFTER_SECONDS"].map(|name| (name, "1".to_owned())).into();
     let service = Service::start_with(Options { environment, ..Options::default() });
     let tenant = service.tenant("metrics");
-    let kubectl = create(&tenant, "shop");
+    let kubectl = tenant.create_cluster("shop");
     let cluster = kubectl.https();
 
     each_replica_counts_its_own_requests(&cluster);
@@ -136,7 +136,7 @@ fn a_frozen_host_is_down(service: &Service, kubectl: &Kubectl, cluster: &Https) 
 fn events_of_a_follower_leave_the_leader_unloaded() {
     let environment = ["WHEELHOUSE_UNLOAD_AFTER_SECONDS", "WHEELHOUSE_PARK_AFTER_SECONDS"].map(|name| (name, "1".to_owned())).into();
     let service = Service::start_with(Options { environment, default_timers: true, ..Options::default() });
-    let kubectl = create(&service.tenant("idle"), "shop");
+    let kubectl = service.tenant("idle").create_cluster("shop");
     kubectl.run(&["create", "configmap", "written"]).ok();
     let (shop, leader) = until("the cluster has three members and a leader", SOON, || {
         let clusters = service.operator().object(&["clusters", "-A"]);

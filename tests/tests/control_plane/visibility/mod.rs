@@ -15,14 +15,9 @@ mod usage;
 use std::time::Duration;
 
 use serde_json::Value;
-use wheelhouse_tests::{Https, Kubectl, Tenant, until};
+use wheelhouse_tests::{Https, until};
 
 const SOON: Duration = Duration::from_secs(120);
-
-fn create(tenant: &Tenant, name: &str) -> Kubectl {
-    tenant.run(&["cluster", "create", name, "--wait"]).ok();
-    tenant.kubectl(name)
-}
 
 /// All pages of a log of the tenant API, such as `/v1/audit` or `/v1/clusters/shop/audit?verb=delete`. Retries while it is unavailable.
 fn events(api: &Https, path: &str) -> Vec<Value> {

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use wheelhouse_kinds::fleet::tenant_namespace;
 use wheelhouse_tests::{Https, Kubectl, Options, Ran, Service, Tenant, until};
 
-use super::{SOON, annotation, create, until_event, until_operator_changes};
+use super::{SOON, annotation, until_event, until_operator_changes};
 
 /// Its trace ID is `wheelhouse-trace` in hexadecimal, so that it can be found in the exported bytes.
 const TRACEPARENT: &str = "traceparent: 00-776865656c686f7573652d7472616365-00f067aa0ba902b7-01";
@@ -46,7 +46,7 @@ fn operator_sees_capacity_and_traces_and_tenant_is_notified() {
     ];
     let service = Service::start_with(Options { environment, ..Options::default() });
     let tenant = service.tenant("acme");
-    create(&tenant, "shop");
+    tenant.create_cluster("shop");
     let api = tenant.api();
     let id_of = |path: &str| api.get(path).json()["id"].as_str().unwrap().to_owned();
     let (account, cluster) = (id_of("/v1/tenants/me"), id_of("/v1/clusters/shop"));

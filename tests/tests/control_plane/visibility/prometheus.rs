@@ -4,14 +4,14 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use wheelhouse_test_support::{installed, skip};
-use wheelhouse_tests::{Https, Kubectl, Request, Service, free_port, observe, until};
+use wheelhouse_tests::{Https, Kubectl, Request, Service, Spawned, free_port, observe, until};
 
-use super::{SOON, create};
+use super::SOON;
 
 /// The path of kube-prometheus's `manifests/kubernetesControlPlane-prometheusRule.yaml`.
 const RULES: &str = "WHEELHOUSE_KUBE_PROMETHEUS_RULES";
@@ -20,7 +20,7 @@ const PODS: &str = "/api/v1/namespaces/default/pods";
 
 pub struct Prometheus {
     address: String,
-    process: Child,
+    _process: Spawned,
     _folder: TempDir,
 }
 
@@ -33,7 +33,7 @@ impl Prometheus {
         let address = format!("127.0.0.1:{}", free_port());
         let mut command = Command::new(program);
         command.args(["--log.level=warn", "--web.listen-address", &address]).args(flags).current_dir(folder.path()).env_clear().stdin(Stdio::null());
-        Self { process: command.spawn().unwrap(), address, _folder: folder }
+        Self { _process: Spawned(command.spawn().unwrap()), address, _folder: folder }
     }
 
     /// The series that an instant query returns; empty while Prometheus starts.
@@ -54,13 +54,6 @@ impl Prometheus {
             self.query(expression).iter().filter_map(|series| Some(series["metric"]["alertname"].as_str()?.into())).collect();
         observe(|| format!("{expression}: {names:?}"));
         names
-    }
-}
-
-impl Drop for Prometheus {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
     }
 }
 
@@ -128,7 +121,7 @@ fn kube_prometheus_rules_have_values_and_alert_only_on_faults() {
     let groups = control_plane_groups(Path::new(&rules));
     let service = Service::start();
     let tenant = service.tenant("prometheus");
-    let kubectl = create(&tenant, "shop");
+    let kubectl = tenant.create_cluster("shop");
     let cluster = kubectl.https();
     let values = tenant.run(&["cluster", "monitoring", "shop", "-o", "json"]).json();
     let monitors = values["prometheus"]["additionalServiceMonitors"].as_array().unwrap();

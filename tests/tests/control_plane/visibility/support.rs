@@ -7,7 +7,7 @@ use wheelhouse_tests::webhook::Webhook;
 use wheelhouse_tests::{Options, Request, Service, until};
 
 use super::destinations::Moto;
-use super::{SOON, create, until_event};
+use super::{SOON, until_event};
 
 #[test]
 #[ignore = "starts moto"]
@@ -35,7 +35,7 @@ fn bucket_without_conditional_writes_turns_the_logs_off_until_it_has_them() {
 
     let tenant = service.tenant("acme");
     let api = tenant.api();
-    create(&tenant, "shop").run(&["create", "configmap", "unrecorded"]).ok();
+    tenant.create_cluster("shop").run(&["create", "configmap", "unrecorded"]).ok();
     let added = api.send(&Request::new("POST", "/v1/destinations", webhook.destination("siem").to_string()));
     for answer in [api.get("/v1/audit"), api.get("/v1/clusters/shop/audit"), added] {
         assert!(answer.status == 409 && answer.body.contains("does not support conditional writes"), "{answer:?}");
@@ -49,7 +49,7 @@ fn bucket_without_conditional_writes_turns_the_logs_off_until_it_has_them() {
     service.stop();
     service.set_environment(environment("etag"));
     service.up_with(&archive);
-    create(&tenant, "blog").run(&["create", "configmap", "recorded"]).ok();
+    tenant.create_cluster("blog").run(&["create", "configmap", "recorded"]).ok();
     until_event(&api, "/v1/clusters/blog/audit", "the write has an event", |event| event["objectRef"]["name"] == "recorded");
 }
 

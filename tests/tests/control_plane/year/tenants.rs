@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 use tokio::time::{Interval, interval};
-use wheelhouse_tests::Service;
+use wheelhouse_tests::{Service, string};
 
 use super::caller::{Caller, Failures};
 use super::plan::Contents;
@@ -107,15 +107,15 @@ impl Tenants {
     async fn sign_up(&self, name: &str) -> (String, Caller) {
         let request = json!({"name": name, "email": format!("{name}@example.com")});
         let account = self.api(name, "").call(Method::POST, "/v1/tenants", &request, None).await;
-        (text(&account["id"]), self.api(name, &text(&account["apiKey"]["key"])))
+        (string(&account["id"]), self.api(name, &string(&account["apiKey"]["key"])))
     }
 
     async fn create_cluster(&self, account: &Caller, name: &str, ttl_seconds: Option<u64>) -> (String, Caller) {
         let path = format!("/v1/clusters/{name}");
         account.create("/v1/clusters", &json!({"name": name, "ttlSeconds": ttl_seconds})).await;
-        let id = text(&account.follow(&path, "ready", |cluster| cluster["state"] == "Ready").await["id"]);
+        let id = string(&account.follow(&path, "ready", |cluster| cluster["state"] == "Ready").await["id"]);
         let credential = account.call(Method::POST, &format!("{path}/kubeconfigs"), &json!({}), None).await;
-        let cluster = Caller::new(&format!("{name} ({id})"), &text(&credential["kubeconfig"]), &self.failures);
+        let cluster = Caller::new(&format!("{name} ({id})"), &string(&credential["kubeconfig"]), &self.failures);
         (id, cluster)
     }
 
@@ -138,8 +138,4 @@ async fn deploy(cluster: &Caller) {
     cluster.create("/api/v1/namespaces/default/secrets", &json!({"metadata": metadata, "stringData": {"password": "only-for-tests"}})).await;
     cluster.create("/apis/apps/v1/namespaces/default/deployments", &deployment).await;
     cluster.until("/api/v1/namespaces/default/pods", "filled", |pods| pods["items"][0].is_object()).await;
-}
-
-fn text(value: &Value) -> String {
-    value.as_str().expect("the response has this field").to_owned()
 }

@@ -175,7 +175,7 @@ impl World {
         let operator = self.service.operator();
         let mut evacuate = Command::new(binary("wheelhouse"));
         evacuate.args(["host", "evacuate", &name, "--wait=1m"]).env("WHEELHOUSE_SYSTEM_KUBECONFIG", operator.path());
-        until("the host is empty", LIMIT, || (Ran::of_output(evacuate.output().unwrap()).code == 0).then_some(()));
+        until("the host is empty", LIMIT, || (Ran::of(&mut evacuate).code == 0).then_some(()));
         self.alerts.iter().for_each(|alerts| alerts.scrape(&self.service, None));
         self.written_by_visitors += machine.process().written().unwrap();
         machine.stop();

@@ -36,7 +36,7 @@ impl Demo {
     }
 
     fn run(&self, command: &str) -> Value {
-        self.tenant.run(&command.split(' ').chain(["-o", "json"]).collect::<Vec<_>>()).json()
+        self.tenant.json(command)
     }
 
     fn group(&self) -> Value {

@@ -2,13 +2,13 @@
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
-use std::process::{Child, ChildStdout, Stdio};
+use std::process::{ChildStdout, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use wheelhouse_tests::identity::Account;
-use wheelhouse_tests::{Kubectl, Tenant, until};
+use wheelhouse_tests::{Kubectl, Spawned, Tenant, until};
 
 use super::SOON;
 
@@ -21,7 +21,7 @@ const STALLED_POLLS: usize = 10;
 /// A kubectl that keeps running. It is killed when dropped.
 struct Open {
     what: String,
-    child: Child,
+    child: Spawned,
     output: BufReader<ChildStdout>,
 }
 
@@ -32,7 +32,7 @@ impl Open {
         command.env("KUBECTL_REMOTE_COMMAND_WEBSOCKETS", websockets).env("KUBECTL_PORT_FORWARD_WEBSOCKETS", websockets);
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("kubectl starts");
         let output = BufReader::new(child.stdout.take().expect("piped"));
-        let mut open = Self { what: format!("{arguments:?} (WebSockets: {websockets})"), child, output };
+        let mut open = Self { what: format!("{arguments:?} (WebSockets: {websockets})"), child: Spawned(child), output };
         let line = open.line();
         assert_ne!(line, "", "{} has ended", open.what);
         (open, line)
@@ -69,13 +69,6 @@ impl Open {
 
     fn has_ended(&mut self) -> bool {
         self.child.try_wait().expect("kubectl is a child of this process").is_some()
-    }
-}
-
-impl Drop for Open {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 

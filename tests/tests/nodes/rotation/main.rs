@@ -94,7 +94,7 @@ fn retirement_names_the_dependents(service: &Service, tenant: &Tenant, cluster: 
 fn operator(service: &Service, args: &[&str]) -> Ran {
     let mut command = Command::new(binary("wheelhouse"));
     command.args(args).env("WHEELHOUSE_SYSTEM_KUBECONFIG", service.operator().path()).stdin(Stdio::null());
-    Ran::of_output(command.output().expect("wheelhouse runs"))
+    Ran::of(&mut command)
 }
 
 /// Unlike `Tenant::kubectl`, it keeps the earlier kubeconfig, and waits for a cluster that has just restarted.

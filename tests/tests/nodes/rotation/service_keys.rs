@@ -88,7 +88,7 @@ fn key_files(service: &Service, name: &str) -> [String; 3] {
 }
 
 fn rotate_host_key(service: &Service, host: &str) -> Ran {
-    run(Command::new(binary("wheelhouse-host")).args(["rotate-key", "--data-dir"]).arg(service.data().join(host)))
+    Ran::of(Command::new(binary("wheelhouse-host")).args(["rotate-key", "--data-dir"]).arg(service.data().join(host)))
 }
 
 /// Asks to join under a name that is taken, which a host checks after the token. `flags` is the output of `wheelhouse-host token`.
@@ -97,14 +97,12 @@ fn join(service: &Service, flags: &str) -> Ran {
     let [peers, domain] = [&host["addresses"]["peers"], &host["baseDomain"]].map(|field| field.as_str().expect("a field of host.json"));
     let folder = tempfile::tempdir().expect("a temporary folder");
     let identity = ["--name", "host-b", "--base-domain", domain, "--peers-listen", peers];
-    run(Command::new(binary("wheelhouse-host"))
-        .args(["join", "--host", peers])
-        .args(identity)
-        .args(flags.split_whitespace())
-        .arg("--data-dir")
-        .arg(folder.path()))
-}
-
-fn run(command: &mut Command) -> Ran {
-    Ran::of_output(command.output().expect("wheelhouse-host runs"))
+    Ran::of(
+        Command::new(binary("wheelhouse-host"))
+            .args(["join", "--host", peers])
+            .args(identity)
+            .args(flags.split_whitespace())
+            .arg("--data-dir")
+            .arg(folder.path()),
+    )
 }

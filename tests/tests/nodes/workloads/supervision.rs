@@ -4,9 +4,9 @@ use std::fs::File;
 use std::io::Read;
 use std::net::TcpListener;
 use std::os::unix::net::UnixDatagram;
-use std::process::{Child, Command};
+use std::process::Command;
 
-use wheelhouse_tests::{Vm, binary, until};
+use wheelhouse_tests::{Spawned, Vm, binary, until};
 
 use crate::workloads::settings::PROXY;
 use crate::workloads::{Cluster, TIMEOUT};
@@ -14,17 +14,7 @@ use crate::workloads::{Cluster, TIMEOUT};
 /// Its trace id is `wheelhouse-trace` in hexadecimal, so that it can be found in the exported bytes.
 const TRACEPARENT: &str = "traceparent: 00-776865656c686f7573652d7472616365-00f067aa0ba902b7-01";
 
-/// Killed when it is dropped.
-pub struct Agent(Child);
-
-impl Drop for Agent {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
-
-pub fn restart_under_watchdog_and_collector(cluster: &Cluster, node: &mut Vm) -> Agent {
+pub fn restart_under_watchdog_and_collector(cluster: &Cluster, node: &mut Vm) -> Spawned {
     node.kill_agent();
     let systemd = UnixDatagram::bind(node.at("notify")).unwrap();
     systemd.set_read_timeout(Some(TIMEOUT)).unwrap();
@@ -34,7 +24,7 @@ pub fn restart_under_watchdog_and_collector(cluster: &Cluster, node: &mut Vm) ->
     command.arg("run").arg("--state-dir").arg(node.at("state")).arg("--run-dir").arg(node.at("run"));
     command.env("NOTIFY_SOCKET", node.at("notify")).env("WATCHDOG_USEC", "2000000").env("OTEL_EXPORTER_OTLP_ENDPOINT", &endpoint);
     command.stderr(File::options().append(true).open(node.at("agent.log")).unwrap());
-    let agent = Agent(node.namespace.enter(|| command.spawn()).unwrap());
+    let agent = Spawned(node.namespace.enter(|| command.spawn()).unwrap());
 
     let mut api = cluster.kubectl.https();
     let page = until("the kubelet serves", TIMEOUT, || Some(api.get(format!("{PROXY}/configz"))).filter(|page| page.status == 200)).json();

@@ -38,7 +38,7 @@ pub fn run(runtime: &Runtime, account: &Account, certificate: &Kubectl) -> Resul
         time_to_refuse(runtime, account, &server, &account.log_in(&user, &[]), &format!("/v1/members/{member}"))
     })?;
     measure("key_revocation", |_| {
-        let key = account.api.send(&Request::new("POST", "/v1/api-keys", json!({"role": "viewer", "clusters": ["*"]}).to_string())).json();
+        let key = account.api.post("/v1/api-keys", json!({"role": "viewer", "clusters": ["*"]})).json();
         let field = |name: &str| key[name].as_str().context("a new key lacks a field");
         time_to_refuse(runtime, account, &server, &account.api.with_bearer(field("key")?), &format!("/v1/api-keys/{}", field("id")?))
     })?;

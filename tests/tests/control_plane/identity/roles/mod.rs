@@ -5,7 +5,7 @@ mod table;
 use serde_json::{Value, json};
 use wheelhouse_tests::identity::{Account, Company, SOON, key_of};
 use wheelhouse_tests::process::HOSTS;
-use wheelhouse_tests::{Answer, Https, Options, Request, until};
+use wheelhouse_tests::{Answer, Https, Options, Request, string, until};
 
 #[test]
 fn roles_limit_every_route_and_cannot_be_raised() {
@@ -14,10 +14,10 @@ fn roles_limit_every_route_and_cannot_be_raised() {
     let (own, other) = (company.account("own"), company.account("other"));
     for (account, name) in [(&own, "shop"), (&own, "pr-old"), (&other, "blog")] {
         account.tenant.run(&["cluster", "create", name, "--wait=2m"]).ok();
-        send(&account.api, "PATCH", &format!("/v1/clusters/{name}"), json!({"deletionProtection": name != "pr-old"})).json();
+        account.api.call("PATCH", format!("/v1/clusters/{name}"), json!({"deletionProtection": name != "pr-old"})).json();
     }
     // No provider runs here, so the group only gives the console its controls.
-    send(&own.api, "POST", "/v1/clusters/shop/node-groups", json!({"name": "workers", "instanceTypes": ["t3.micro"]})).json();
+    own.api.call("POST", "/v1/clusters/shop/node-groups", json!({"name": "workers", "instanceTypes": ["t3.micro"]})).json();
 
     lists_show_only_matching_clusters(&own);
     new_names_give_no_higher_role(&own);
@@ -31,16 +31,8 @@ fn roles_limit_every_route_and_cannot_be_raised() {
     last_owner_stays(&company.account("last"));
 }
 
-fn send(caller: &Https, method: &str, path: &str, body: Value) -> Answer {
-    caller.send(&Request::new(method, path, body.to_string()))
-}
-
 fn delete(caller: &Https, path: &str) -> Answer {
     caller.send(&Request::new("DELETE", path, ""))
-}
-
-fn text(field: &Value) -> String {
-    field.as_str().expect("the response has the field").to_owned()
 }
 
 fn is_refusal(answer: &Answer) -> bool {
@@ -60,7 +52,7 @@ pub(super) fn signed_in(caller: &Https) -> Https {
 }
 
 fn names(caller: &Https, path: &str) -> Vec<String> {
-    caller.get(path).json()["items"].as_array().expect("a list").iter().map(|item| text(&item["name"])).collect()
+    caller.get(path).json()["items"].as_array().expect("a list").iter().map(|item| string(&item["name"])).collect()
 }
 
 fn lists_show_only_matching_clusters(own: &Account) {
@@ -68,7 +60,7 @@ fn lists_show_only_matching_clusters(own: &Account) {
     let first = narrow.get("/v1/clusters?limit=1").json();
     assert_eq!((&first["items"][0]["name"], &first["continue"]), (&json!("shop"), &Value::Null), "pr-old sorts first, and is skipped");
     let both = own.key("user", &["pr-*", "shop"]);
-    let next = text(&both.get("/v1/clusters?limit=1").json()["continue"]);
+    let next = string(&both.get("/v1/clusters?limit=1").json()["continue"]);
     assert_eq!(names(&both, &format!("/v1/clusters?limit=1&continue={next}")), ["shop"]);
     let console = signed_in(&narrow);
     for path in ["/clusters", "/usage", "/search?q=o"] {
@@ -85,14 +77,14 @@ fn new_names_give_no_higher_role(own: &Account) {
     let admin = member("ada", &[("admin", "pr-*")]);
     let viewer_of_shop = member("vic", &[("admin", "pr-*"), ("viewer", "shop")]);
     let owner_of_mine = member("oli", &[("admin", "*"), ("owner", "mine-*")]);
-    let clone = |caller, source, name| send(caller, "POST", "/v1/clusters", json!({"name": name, "from": {"cluster": source}}));
+    let clone = |caller: &Https, source, name| caller.call("POST", "/v1/clusters", json!({"name": name, "from": {"cluster": source}}));
     assert_eq!(clone(&admin, "shop", "pr-copy").status, 404);
     let keys = json!({"caCertificate": "", "caKey": "", "serviceAccountKey": ""});
     for answer in [
-        send(&admin, "POST", "/v1/clusters", json!({"name": "shop2"})),
-        send(&admin, "POST", "/v1/imports", json!({"name": "shop2"})),
-        send(&admin, "POST", "/v1/imports", json!({"name": "pr-import", "keys": keys})),
-        send(&admin, "PATCH", "/v1/clusters/pr-old", json!({"allowedAddresses": []})),
+        admin.call("POST", "/v1/clusters", json!({"name": "shop2"})),
+        admin.call("POST", "/v1/imports", json!({"name": "shop2"})),
+        admin.call("POST", "/v1/imports", json!({"name": "pr-import", "keys": keys})),
+        admin.call("PATCH", "/v1/clusters/pr-old", json!({"allowedAddresses": []})),
         clone(&admin, "pr-old", "shop2"),
         clone(&viewer_of_shop, "shop", "pr-copy"),
         clone(&owner_of_mine, "shop", "mine-copy"),
@@ -104,10 +96,10 @@ fn new_names_give_no_higher_role(own: &Account) {
         let backup: Value = serde_json::from_str(&own.api.get("/v1/clusters/pr-old/backup").body).ok()?;
         backup["spans"].as_array()?.first().map(drop)
     });
-    send(&own.api, "PATCH", "/v1/clusters/pr-old", json!({"allowedAddresses": ["127.0.0.0/8"], "force": true})).json();
+    own.api.call("PATCH", "/v1/clusters/pr-old", json!({"allowedAddresses": ["127.0.0.0/8"], "force": true})).json();
     assert_eq!(delete(&admin, "/v1/clusters/pr-old").status, 202);
     let id = until("the cluster can be undeleted", SOON, || admin.get("/v1/deleted-clusters").json()["items"][0]["id"].as_str().map(str::to_owned));
-    let undelete = |caller, name| send(caller, "POST", &format!("/v1/deleted-clusters/{id}/undelete"), json!({"name": name}));
+    let undelete = |caller: &Https, name| caller.call("POST", format!("/v1/deleted-clusters/{id}/undelete"), json!({"name": name}));
     let elsewhere = own.key("admin", &["dev-*"]);
     assert_eq!((names(&elsewhere, "/v1/deleted-clusters").len(), undelete(&elsewhere, "dev-old").status), (0, 404));
     assert!(is_refusal(&undelete(&admin, "shop2")) && is_refusal(&undelete(&owner_of_mine, "mine-old")));
@@ -117,19 +109,19 @@ fn new_names_give_no_higher_role(own: &Account) {
 fn idempotency_keys_share_no_secret(own: &Account) {
     let post = |caller: &Https, path: &str, body: Value| {
         let headers = [caller.headers.clone(), vec!["Idempotency-Key: terraform/same".to_owned()]].concat();
-        send(&Https { headers, ..caller.clone() }, "POST", path, body).json()
+        Https { headers, ..caller.clone() }.call("POST", path, body).json()
     };
     let admin = own.key("admin", &["shop"]);
-    let [first, again, owners] = [&admin, &admin, &own.api].map(|caller| text(&post(caller, "/v1/clusters/shop/node-tokens", json!({}))["token"]));
+    let [first, again, owners] = [&admin, &admin, &own.api].map(|caller| string(&post(caller, "/v1/clusters/shop/node-tokens", json!({}))["token"]));
     assert!(first == again && first != owners);
 
     let key = |role: &str| post(&own.api, "/v1/api-keys", json!({"role": role}));
     let viewer = key("viewer");
     assert_eq!(key("viewer")["key"], viewer["key"]);
-    assert_eq!(own.api.with_bearer(&text(&viewer["key"]).replacen("whr_", "whk_", 1)).get("/v1/whoami").status, 401);
-    assert_eq!(delete(&own.api, &format!("/v1/api-keys/{}", text(&viewer["id"]))).status, 204);
+    assert_eq!(own.api.with_bearer(&string(&viewer["key"]).replacen("whr_", "whk_", 1)).get("/v1/whoami").status, 401);
+    assert_eq!(delete(&own.api, &format!("/v1/api-keys/{}", string(&viewer["id"]))).status, 204);
     let (owner, successor) = (key("owner"), key("viewer"));
-    let statuses = [viewer, owner, successor].map(|made| own.api.with_bearer(&text(&made["key"])).get("/v1/whoami").status);
+    let statuses = [viewer, owner, successor].map(|made| own.api.with_bearer(&string(&made["key"])).get("/v1/whoami").status);
     assert_eq!(statuses, [401, 200, 200]);
 }
 
@@ -139,8 +131,8 @@ fn people_act_under_their_own_name(company: &Company, own: &Account) {
     let identity = sam.get("/v1/whoami").json();
     assert_eq!((&identity["user"], &identity["grants"]), (&json!("acme:sam"), &json!([{"role": "admin", "clusters": ["shop"]}])));
     until("the cluster is exported", SOON, || (sam.get("/v1/clusters/shop/backup/export?at=latest&kind=namespaces").status == 200).then_some(()));
-    send(&sam, "POST", "/v1/clusters/shop/node-tokens", json!({})).json();
-    let id = text(&sam.get("/v1/clusters/shop/connection").json()["id"]);
+    sam.call("POST", "/v1/clusters/shop/node-tokens", json!({})).json();
+    let id = string(&sam.get("/v1/clusters/shop/connection").json()["id"]);
     for uri in ["/wheelhouse/backup/export", "/api/v1/namespaces/kube-system/secrets"] {
         until("the audit log names the person", SOON, || {
             let logs = HOSTS.map(|host| std::fs::read_to_string(company.service.data().join(host).join("audit").join(&id).join("audit.log")));
@@ -156,7 +148,7 @@ fn people_act_under_their_own_name(company: &Company, own: &Account) {
 }
 
 fn stolen_key_reads_nothing_from_outside_the_address_list(own: &Account) {
-    let allow = |list: Value| send(&own.api, "PATCH", "/v1/clusters/shop", json!({"allowedAddresses": list, "force": true})).json();
+    let allow = |list: Value| own.api.call("PATCH", "/v1/clusters/shop", json!({"allowedAddresses": list, "force": true})).json();
     allow(json!(["192.0.2.0/24"]));
     for caller in [&own.api, &own.key("owner", &["*"])] {
         let page = signed_in(caller).get("/clusters/shop/logs?namespace=default&pod=web");
@@ -164,7 +156,7 @@ fn stolen_key_reads_nothing_from_outside_the_address_list(own: &Account) {
         let reads = ["usage", "backup", "backup/export", "backup/diff", "node-tokens"].map(|path| caller.get(format!("/v1/clusters/shop/{path}")));
         let own_image = json!({"name": "own", "instanceTypes": ["t3.micro"], "image": "ami-1"});
         let writes = [("kubeconfigs", json!({})), ("restore", json!({"at": "latest"})), ("node-groups", own_image)];
-        for answer in reads.into_iter().chain(writes.map(|(path, body)| send(caller, "POST", &format!("/v1/clusters/shop/{path}"), body))) {
+        for answer in reads.into_iter().chain(writes.map(|(path, body)| caller.call("POST", format!("/v1/clusters/shop/{path}"), body))) {
             assert!(answer.status == 403 && answer.body.contains("address-not-allowed"), "{answer:?}");
         }
     }
@@ -172,30 +164,30 @@ fn stolen_key_reads_nothing_from_outside_the_address_list(own: &Account) {
     let spec = json!({"clusterRef": "shop", "instanceTypes": ["t3.micro"], "image": "ami-1"});
     let manifest = json!({"apiVersion": "fleet.wheelhouse.dev/v1", "kind": "NodeGroup", "metadata": {"name": "shop.own"}, "spec": spec});
     for answer in [
-        send(&admin, "PATCH", workers, json!({"image": "ami-1"})),
-        send(&admin, "POST", "/apis/fleet.wheelhouse.dev/v1/namespaces/default/nodegroups", manifest),
+        admin.call("PATCH", workers, json!({"image": "ami-1"})),
+        admin.call("POST", "/apis/fleet.wheelhouse.dev/v1/namespaces/default/nodegroups", manifest),
     ] {
         assert!(answer.status == 403 && answer.body.contains("does not allow your address"), "{answer:?}");
     }
-    send(&admin, "PATCH", workers, json!({"diskGiB": 40})).json();
+    admin.call("PATCH", workers, json!({"diskGiB": 40})).json();
     allow(json!([]));
     until("the cluster is open again", SOON, || (own.api.get("/v1/clusters/shop/node-tokens").status == 200).then_some(()));
 }
 
 fn keys_expire_and_the_account_caps_them(own: &Account) {
-    let brief = own.api.with_bearer(&text(&send(&own.api, "POST", "/v1/api-keys", json!({"ttlSeconds": 1})).json()["key"]));
+    let brief = own.api.with_bearer(&string(&own.api.call("POST", "/v1/api-keys", json!({"ttlSeconds": 1})).json()["key"]));
     until("the key has expired", SOON, || (brief.get("/v1/whoami").status == 401).then_some(()));
 
-    send(&own.api, "PATCH", "/v1/settings", json!({"maxCredentialDays": 1})).json();
-    let seconds = |made: &Value, field: &str| text(&made[field]).parse::<jiff::Timestamp>().expect("a time").as_second();
+    own.api.call("PATCH", "/v1/settings", json!({"maxCredentialDays": 1})).json();
+    let seconds = |made: &Value, field: &str| string(&made[field]).parse::<jiff::Timestamp>().expect("a time").as_second();
     for path in ["/v1/api-keys", "/v1/clusters/shop/kubeconfigs"] {
-        let made = send(&own.api, "POST", path, json!({})).json();
+        let made = own.api.call("POST", path, json!({})).json();
         assert!((86_000..=86_400).contains(&(seconds(&made, "expiresAt") - seconds(&made, "createdAt"))), "{path}");
-        let refused = send(&own.api, "POST", path, json!({"ttlSeconds": 86_401}));
+        let refused = own.api.call("POST", path, json!({"ttlSeconds": 86_401}));
         assert!(refused.status == 422 && refused.body.contains("maxCredentialDays"), "{refused:?}");
     }
-    assert_eq!(send(&own.api, "PATCH", "/v1/settings", json!({"maxCredentialDays": 0})).json(), json!({}));
-    assert!(text(&send(&own.api, "POST", "/v1/api-keys", json!({})).json()["key"]).starts_with("whk_"));
+    assert_eq!(own.api.call("PATCH", "/v1/settings", json!({"maxCredentialDays": 0})).json(), json!({}));
+    assert!(string(&own.api.call("POST", "/v1/api-keys", json!({})).json()["key"]).starts_with("whk_"));
 }
 
 fn logins_are_revoked_by_user(own: &Account, other: &Account) {

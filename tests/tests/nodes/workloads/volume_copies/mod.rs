@@ -192,7 +192,7 @@ fn operator_reads_it_with_stock_restic(volumes: &Volumes, rows: &str) {
     let [archive, key] = ["archive", "recovery.key"].map(|name| volumes.cluster.service.data().join(name));
     let mut list = Command::new(wheelhouse_tests::binary("wheelhouse-host"));
     list.arg("volume-copies").arg(&archive).arg("--key").arg(key);
-    let listed = wheelhouse_tests::Ran::of_output(list.output().unwrap()).ok();
+    let listed = wheelhouse_tests::Ran::of(&mut list).ok();
     let copy: Value = serde_json::from_str(listed.lines().last().unwrap()).unwrap();
     let [repository, snapshot, password] = ["repository", "snapshot", "password"].map(|field| copy[field].as_str().unwrap());
     let mut restic = Command::new("restic");
@@ -203,7 +203,7 @@ fn operator_reads_it_with_stock_restic(volumes: &Volumes, rows: &str) {
         snapshot,
         "/volume/rows",
     ]);
-    assert_eq!(wheelhouse_tests::Ran::of_output(restic.output().unwrap()).ok(), rows);
+    assert_eq!(wheelhouse_tests::Ran::of(&mut restic).ok(), rows);
 }
 
 fn clone_has_the_rows(volumes: &Volumes, rows: &str) {
