@@ -278,7 +278,6 @@ implement!(RuntimeService {
     exec: ExecRequest => ExecResponse,
     attach: AttachRequest => AttachResponse,
     port_forward: PortForwardRequest => PortForwardResponse,
-    container_stats: ContainerStatsRequest => ContainerStatsResponse,
     list_container_stats: ListContainerStatsRequest => ListContainerStatsResponse,
     checkpoint_container: CheckpointContainerRequest => CheckpointContainerResponse,
 });
