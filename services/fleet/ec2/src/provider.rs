@@ -7,7 +7,7 @@ use aws_sdk_ec2::primitives::{Blob, DateTime};
 use aws_sdk_ec2::types::{self, InstanceLifecycleType, InstanceStateName, LaunchTemplateSpecification, ResourceType};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use wheelhouse_kinds::fleet::node_group::{Launch, NodeGroupSpec, Provider as Name};
+use wheelhouse_kinds::fleet::node_group::{Launch, NodeGroupSpec};
 use wheelhouse_node_groups::cluster::Join;
 use wheelhouse_node_groups::provider::{Found, Mark, Owner, Provider, ProviderError, Shape};
 use wheelhouse_node_groups::user_data;
@@ -86,10 +86,6 @@ pub fn client_token(parts: &[&str]) -> String {
 
 #[async_trait]
 impl Provider for Ec2 {
-    fn name(&self) -> Name {
-        Name::Ec2
-    }
-
     fn registration(&self) -> Registration {
         let name = self.scope.name.as_ref().map_or_else(|| "ec2".to_owned(), |name| format!("ec2.{name}"));
         Registration::new(&name, self.scope.tenants.clone())
@@ -103,11 +99,7 @@ impl Provider for Ec2 {
         true
     }
 
-    async fn list(&self, owner: &Owner) -> Result<Vec<Instance>, ProviderError> {
-        Ok(self.list_with_addresses(owner).await?.0)
-    }
-
-    async fn list_with_addresses(&self, owner: &Owner) -> Result<(Vec<Instance>, Vec<String>), ProviderError> {
+    async fn list(&self, owner: &Owner) -> Result<(Vec<Instance>, Vec<String>), ProviderError> {
         let mut found = self.instances(vec![tags::of_service(&self.settings.service), tags::of_group(owner)]).await?;
         found.retain(|instance| self.mark(instance) != Mark::Foreign);
         let mut instances: Vec<Instance> = found.iter().map(seen).collect();
@@ -131,7 +123,7 @@ impl Provider for Ec2 {
         template::prepare(&self.ec2, &self.settings, owner, spec, join).await
     }
 
-    async fn launch(&self, owner: &Owner, spec: &NodeGroupSpec, launch: &Launch) -> Result<String, ProviderError> {
+    async fn launch(&self, owner: &Owner, spec: &NodeGroupSpec, launch: &Launch, _: Option<&Join>) -> Result<String, ProviderError> {
         let (kind, subnet) = places::of(&self.settings, spec, launch);
         let (ordinal, attempt) = (launch.ordinal.to_string(), launch.attempt.to_string());
         let own = [(tags::ORDINAL, ordinal.as_str()), (tags::FINGERPRINT, launch.fingerprint.as_str()), (tags::SERVICE_ID, self.identity.as_str())];

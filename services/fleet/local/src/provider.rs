@@ -14,6 +14,7 @@ use wheelhouse_node_groups::provider::{Found, Mark, Owner, Provider, ProviderErr
 use wheelhouse_node_groups::user_data::node_flags;
 use wheelhouse_node_groups::well_known::{ARCH_LABEL, INSTANCE_TYPE_LABEL, REGION_LABEL, ZONE_LABEL};
 use wheelhouse_node_groups::world::{Instance, Phase};
+use wheelhouse_tenant_types::offer::Registration;
 
 use crate::directory::{Directory, Record, Template};
 use crate::machine::Machine;
@@ -130,8 +131,8 @@ fn unavailable(error: io::Error) -> ProviderError {
 
 #[async_trait]
 impl Provider for Local {
-    fn name(&self) -> Name {
-        Name::Local
+    fn registration(&self) -> Registration {
+        Registration::new(Name::Local.as_str(), Vec::new())
     }
 
     fn places(&self, _: &NodeGroupSpec) -> i64 {
@@ -142,18 +143,13 @@ impl Provider for Local {
         true
     }
 
-    async fn list(&self, owner: &Owner) -> Result<Vec<Instance>, ProviderError> {
+    async fn list(&self, owner: &Owner) -> Result<(Vec<Instance>, Vec<String>), ProviderError> {
         let there = self.directory.machines().map_err(unavailable)?;
         let gone = self.directory.remembered().map_err(unavailable)?;
-        let there = there.iter().filter(|record| record.uid == owner.uid).map(|record| self.seen(record));
-        Ok(there.chain(gone.iter().filter(|record| record.uid == owner.uid).map(|record| instance(record, Phase::Gone))).collect())
-    }
-
-    async fn list_with_addresses(&self, owner: &Owner) -> Result<(Vec<Instance>, Vec<String>), ProviderError> {
-        let (machines, network) = (self.directory.machines().map_err(unavailable)?, self.directory.network());
-        let addresses =
-            machines.iter().filter(|record| record.uid == owner.uid).filter_map(|record| Some(link::address(network?, record.number))).collect();
-        Ok((self.list(owner).await?, addresses))
+        let (there, network) = (there.iter().filter(|record| record.uid == owner.uid), self.directory.network());
+        let addresses = there.clone().filter_map(|record| Some(link::address(network?, record.number))).collect();
+        let gone = gone.iter().filter(|record| record.uid == owner.uid).map(|record| instance(record, Phase::Gone));
+        Ok((there.map(|record| self.seen(record)).chain(gone).collect(), addresses))
     }
 
     async fn prepare(&self, owner: &Owner, spec: &NodeGroupSpec, join: &Join) -> Result<String, ProviderError> {
@@ -165,7 +161,7 @@ impl Provider for Local {
         Ok(join.token_id().to_owned())
     }
 
-    async fn launch(&self, owner: &Owner, _: &NodeGroupSpec, launch: &Launch) -> Result<String, ProviderError> {
+    async fn launch(&self, owner: &Owner, _: &NodeGroupSpec, launch: &Launch, _: Option<&Join>) -> Result<String, ProviderError> {
         self.make(owner, launch)
     }
 

@@ -45,7 +45,7 @@ async fn until<T>(what: &str, mut condition: impl AsyncFnMut() -> Option<T>) -> 
 }
 
 async fn phases(local: &Local) -> Vec<Phase> {
-    local.list(&owner("u")).await.unwrap().iter().map(|machine| machine.phase).collect()
+    local.list(&owner("u")).await.unwrap().0.iter().map(|machine| machine.phase).collect()
 }
 
 /// The machine's first process, while there is one.
@@ -82,10 +82,10 @@ async fn machines_are_as_their_records_say() {
     };
 
     let nothing = Launch { ordinal: 1, template: "none".into(), ..Launch::default() };
-    assert!(matches!(local.launch(&owner("u"), &spec, &nothing).await, Err(ProviderError::Refused(_))));
+    assert!(matches!(local.launch(&owner("u"), &spec, &nothing, None).await, Err(ProviderError::Refused(_))));
     let launch = Launch { template: local.prepare(&owner("u"), &spec, &join).await.unwrap(), ..nothing };
-    let id = local.launch(&owner("u"), &spec, &launch).await.unwrap();
-    assert_eq!(local.launch(&owner("u"), &spec, &launch).await.unwrap(), id, "asking again answers the same machine");
+    let id = local.launch(&owner("u"), &spec, &launch, None).await.unwrap();
+    assert_eq!(local.launch(&owner("u"), &spec, &launch, None).await.unwrap(), id, "asking again answers the same machine");
     until("it runs", async || (phases(&local).await == [Phase::Running]).then_some(())).await;
     let console = until("the agent speaks", async || local.console(&id).await.ok().filter(|text| text.contains(" on "))).await;
     let words = "--server-name c-abc.example.com --ca-cert-hash sha256:00 --labels wheelhouse.dev/node-group=workers,tier=web";
@@ -113,7 +113,7 @@ async fn machines_are_as_their_records_say() {
     local.terminate("nobody").await.unwrap();
     until("it is gone", async || (phases(&local).await == [Phase::Gone] && !machine.exists()).then_some(())).await;
     assert!(sleepers() == 0 && !Path::new("/run/netns").join(&id).exists());
-    assert_eq!(local.launch(&owner("u"), &spec, &launch).await.unwrap(), id, "a late repetition does not bring it back");
+    assert_eq!(local.launch(&owner("u"), &spec, &launch, None).await.unwrap(), id, "a late repetition does not bring it back");
     assert_eq!((phases(&local).await, local.all().await.unwrap().len()), (vec![Phase::Gone], 0));
     local.clean_up(&owner("u")).await.unwrap();
     assert!(phases(&local).await.is_empty());

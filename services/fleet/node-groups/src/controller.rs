@@ -78,7 +78,7 @@ impl Controller {
             }
         };
         let owner = Owner::of(&group);
-        let (instances, addresses) = match self.provider.list_with_addresses(&owner).await {
+        let (instances, addresses) = match self.provider.list(&owner).await {
             Ok((instances, addresses)) => (Some(instances), Some(addresses)),
             Err(error) => {
                 self.trouble(memory, &error);
@@ -231,11 +231,8 @@ impl Controller {
         if let Err(refusal) = self.admit(group, owner) {
             return Ok(Err(refusal));
         }
-        if !self.provider.needs_token() {
-            return Ok(self.provider.launch(owner, &group.spec, launch).await);
-        }
-        let join = self.token(group, cluster.ok_or(Cut::Failed)?, memory).await?;
-        Ok(self.provider.launch_with_token(owner, &group.spec, launch, &join).await)
+        let join = if self.provider.needs_token() { Some(self.token(group, cluster.ok_or(Cut::Failed)?, memory).await?) } else { None };
+        Ok(self.provider.launch(owner, &group.spec, launch, join.as_ref()).await)
     }
 
     /// Repeats the tenant API's check, because the operator may have changed the offer since.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use wheelhouse_kinds::fleet::node_group::{Launch, NodeGroupSpec, Provider as Name, reason};
+use wheelhouse_kinds::fleet::node_group::{Launch, NodeGroupSpec, reason};
 use wheelhouse_kinds::fleet::{NodeGroup, tenant_of_namespace};
 use wheelhouse_tenant_types::offer::Registration;
 
@@ -101,29 +101,17 @@ impl ProviderError {
 /// All requests are idempotent: they may be repeated after any failure, by any process.
 #[async_trait]
 pub trait Provider: Send + Sync + 'static {
-    /// The name of a provider that does not implement [`Provider::registration`].
-    fn name(&self) -> Name {
-        Name::default()
-    }
-
     /// The `spec.provider` of its groups, what it offers, and to whom.
-    fn registration(&self) -> Registration {
-        Registration::new(self.name().as_str(), Vec::new())
-    }
+    fn registration(&self) -> Registration;
 
     /// Completes a list of the group's machines, or rejects one that the cluster contradicts.
     fn verify_list(&self, _group: &NodeGroup, _cluster: &ClusterSeen, listed: Vec<Instance>) -> Result<Vec<Instance>, ProviderError> {
         Ok(listed)
     }
 
-    /// Whether the provider stores no template, and needs [`Provider::launch_with_token`].
+    /// Whether the provider stores no template, and needs a node token for each launch.
     fn needs_token(&self) -> bool {
         false
-    }
-
-    /// Like [`Provider::launch`], with a node token for this machine.
-    async fn launch_with_token(&self, owner: &Owner, spec: &NodeGroupSpec, launch: &Launch, _join: &Join) -> Result<String, ProviderError> {
-        self.launch(owner, spec, launch).await
     }
 
     /// Ends the provider's background work, because another controller is about to take over.
@@ -134,19 +122,15 @@ pub trait Provider: Send + Sync + 'static {
 
     fn has_console(&self) -> bool;
 
-    /// Every machine of the group, those that are no more for as long as the provider remembers them.
-    async fn list(&self, owner: &Owner) -> Result<Vec<Instance>, ProviderError>;
-
-    /// Like [`Provider::list`], with the IP addresses from which the machines may reach the endpoint. They pass the cluster's address list.
-    async fn list_with_addresses(&self, owner: &Owner) -> Result<(Vec<Instance>, Vec<String>), ProviderError> {
-        Ok((self.list(owner).await?, Vec::new()))
-    }
+    /// Every machine of the group, those that are no more for as long as the provider remembers them. Also the IP addresses from which the
+    /// machines may reach the endpoint, which pass the cluster's address list.
+    async fn list(&self, owner: &Owner) -> Result<(Vec<Instance>, Vec<String>), ProviderError>;
 
     /// Makes what machines are started from; answers its name.
     async fn prepare(&self, owner: &Owner, spec: &NodeGroupSpec, join: &Join) -> Result<String, ProviderError>;
 
-    /// Answers the machine of this ordinal and attempt, which is made if it is not there yet.
-    async fn launch(&self, owner: &Owner, spec: &NodeGroupSpec, launch: &Launch) -> Result<String, ProviderError>;
+    /// Answers the machine of this ordinal and attempt, which is made if it is not there yet. `join` is set if [`Provider::needs_token`].
+    async fn launch(&self, owner: &Owner, spec: &NodeGroupSpec, launch: &Launch, join: Option<&Join>) -> Result<String, ProviderError>;
 
     /// Ends a machine. One that is no more is no error. Call it through [`crate::gate::Cleared`].
     async fn terminate(&self, instance: &str) -> Result<(), ProviderError>;

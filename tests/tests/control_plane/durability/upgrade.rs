@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::process::{Child, Command};
+use std::process::Command;
 use std::sync::mpsc;
 
 use wheelhouse_base::release::Release;
-use wheelhouse_tests::{Https, Request, binary, free_port};
+use wheelhouse_tests::{Https, Request, Spawned, binary, free_port};
 
 use super::level::{level, until_level};
 use super::*;
@@ -175,7 +175,7 @@ fn rolling_upgrade_keeps_the_level_down_until_the_last_older_program_is_gone() {
     machine.restart_with(older_host());
     let port = || format!("127.0.0.1:{}", free_port());
     let start =
-        |program: &str, flags: String| Older(Command::new(older(program)).args(flags.split(' ')).current_dir(service.data()).spawn().unwrap());
+        |program: &str, flags: String| Spawned(Command::new(older(program)).args(flags.split(' ')).current_dir(service.data()).spawn().unwrap());
     let hosts: Value = service.operator().run(&["get", "host/host-a", "-o", "json"]).json();
     let peers = hosts["spec"]["addresses"]["peers"].as_str().unwrap();
     let files = "--credentials=host-a/credentials/endpoint --data-dir=older-endpoint";
@@ -192,16 +192,6 @@ fn rolling_upgrade_keeps_the_level_down_until_the_last_older_program_is_gone() {
     drop(api);
     until_level(&service, Release::PREVIOUS, &[]);
     assert_eq!(level(&service, "raise").json()["level"], Release::CURRENT.to_string());
-}
-
-/// Killed when dropped.
-struct Older(Child);
-
-impl Drop for Older {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
 }
 
 fn older_host() -> PathBuf {

@@ -132,11 +132,7 @@ impl Provider for Driver {
         self.description.has("console")
     }
 
-    async fn list(&self, owner: &Owner) -> Result<Vec<Instance>, ProviderError> {
-        Ok(self.list_with_addresses(owner).await?.0)
-    }
-
-    async fn list_with_addresses(&self, owner: &Owner) -> Result<(Vec<Instance>, Vec<String>), ProviderError> {
+    async fn list(&self, owner: &Owner) -> Result<(Vec<Instance>, Vec<String>), ProviderError> {
         // In this order, so that the list is newer than each call that has ended.
         let calls = self.calls.running();
         let creations = self.creations.of_group(&owner.uid);
@@ -181,11 +177,8 @@ impl Provider for Driver {
         true
     }
 
-    async fn launch(&self, _: &Owner, _: &NodeGroupSpec, _: &Launch) -> Result<String, ProviderError> {
-        Err(ProviderError::Refused("a driver needs a node token for each launch".to_owned()))
-    }
-
-    async fn launch_with_token(&self, owner: &Owner, spec: &NodeGroupSpec, launch: &Launch, join: &Join) -> Result<String, ProviderError> {
+    async fn launch(&self, owner: &Owner, spec: &NodeGroupSpec, launch: &Launch, join: Option<&Join>) -> Result<String, ProviderError> {
+        let join = join.ok_or_else(|| ProviderError::Refused("a driver needs a node token for each launch".to_owned()))?;
         let note = Note {
             service: self.options.identity.clone(),
             provider: self.options.provider.clone(),

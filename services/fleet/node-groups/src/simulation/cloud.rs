@@ -7,6 +7,7 @@ use async_trait::async_trait;
 use parking_lot::Mutex;
 use wheelhouse_base::{Clock, Timestamp};
 use wheelhouse_kinds::fleet::node_group::{Blocker, Launch, NodeGroupSpec, Provider as Name};
+use wheelhouse_tenant_types::offer::Registration;
 
 use crate::cluster::Join;
 use crate::provider::{Found, Mark, Owner, Provider, ProviderError, Shape};
@@ -89,8 +90,8 @@ impl Clock for Cloud {
 
 #[async_trait]
 impl Provider for Cloud {
-    fn name(&self) -> Name {
-        Name::Ec2
+    fn registration(&self) -> Registration {
+        Registration::new(Name::Ec2.as_str(), Vec::new())
     }
 
     fn places(&self, _: &NodeGroupSpec) -> i64 {
@@ -101,7 +102,7 @@ impl Provider for Cloud {
         false
     }
 
-    async fn list(&self, _: &Owner) -> Result<Vec<Instance>, ProviderError> {
+    async fn list(&self, _: &Owner) -> Result<(Vec<Instance>, Vec<String>), ProviderError> {
         let lie = self.account.lock().lie;
         // As the EC2 provider reports a stopped instance.
         let seen = |Machine { instance, .. }: &Machine| {
@@ -110,14 +111,14 @@ impl Provider for Cloud {
             let stopped = instance.stopped.then(|| Notice { what: "it was stopped".into(), at: instance.launched, survives: false });
             Instance { notice: stopped.or_else(|| instance.notice.clone()), ..instance }
         };
-        Ok(self.account.lock().machines.iter().map(seen).collect())
+        Ok((self.account.lock().machines.iter().map(seen).collect(), Vec::new()))
     }
 
     async fn prepare(&self, _: &Owner, _: &NodeGroupSpec, _: &Join) -> Result<String, ProviderError> {
         Ok("1".into())
     }
 
-    async fn launch(&self, _: &Owner, _: &NodeGroupSpec, launch: &Launch) -> Result<String, ProviderError> {
+    async fn launch(&self, _: &Owner, _: &NodeGroupSpec, launch: &Launch, _: Option<&Join>) -> Result<String, ProviderError> {
         let mut account = self.account.lock();
         let id = format!("i-{}", launch.ordinal);
         let instance = Instance {

@@ -8,7 +8,8 @@ use async_trait::async_trait;
 use parking_lot::Mutex;
 use wheelhouse_base::{Clock, Timestamp};
 use wheelhouse_kinds::fleet::NodeGroup;
-use wheelhouse_kinds::fleet::node_group::{Blocker, Launch, NodeGroupSpec};
+use wheelhouse_kinds::fleet::node_group::{Blocker, Launch, NodeGroupSpec, Provider as Name};
+use wheelhouse_tenant_types::offer::Registration;
 
 use super::cloud::DAY;
 use crate::cluster::Join;
@@ -102,6 +103,10 @@ impl Clock for Hypervisor {
 
 #[async_trait]
 impl Provider for Hypervisor {
+    fn registration(&self) -> Registration {
+        Registration::new(Name::default().as_str(), Vec::new())
+    }
+
     fn places(&self, _: &NodeGroupSpec) -> i64 {
         1
     }
@@ -110,18 +115,19 @@ impl Provider for Hypervisor {
         false
     }
 
-    async fn list(&self, _: &Owner) -> Result<Vec<Instance>, ProviderError> {
+    async fn list(&self, _: &Owner) -> Result<(Vec<Instance>, Vec<String>), ProviderError> {
         let rack = self.rack.lock();
         let truth = rack.truth().into_iter();
         let incomplete = |it| Instance { phase: Phase::Pending, stopped: false, can_retain: false, failure: Some(Blocker::default()), ..it };
-        Ok(match &rack.lie {
+        let listed = match &rack.lie {
             Lie::None => truth.collect(),
             Lie::Stale(list) => list.clone(),
             Lie::Omits(id) => truth.filter(|instance| instance.id != *id).collect(),
             Lie::Empty => Vec::new(),
             Lie::Stopped => truth.map(|instance| Instance { stopped: true, ..instance }).collect(),
             Lie::Incomplete => truth.map(incomplete).collect(),
-        })
+        };
+        Ok((listed, Vec::new()))
     }
 
     fn verify_list(&self, group: &NodeGroup, cluster: &ClusterSeen, listed: Vec<Instance>) -> Result<Vec<Instance>, ProviderError> {
@@ -132,7 +138,7 @@ impl Provider for Hypervisor {
         Ok("1".into())
     }
 
-    async fn launch(&self, owner: &Owner, _: &NodeGroupSpec, launch: &Launch) -> Result<String, ProviderError> {
+    async fn launch(&self, owner: &Owner, _: &NodeGroupSpec, launch: &Launch, _: Option<&Join>) -> Result<String, ProviderError> {
         let mut rack = self.rack.lock();
         let id = format!("{}{}", name_prefix(&owner.uid), launch.ordinal);
         let instance = Instance {
