@@ -313,13 +313,6 @@ pub mod function {
         pub r#type: ::prost::alloc::vec::Vec<u8>,
     }
 }
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct FunctionError {
-    #[prost(string, tag = "1")]
-    pub text: ::prost::alloc::string::String,
-    #[prost(int64, optional, tag = "2")]
-    pub function_argument: ::core::option::Option<i64>,
-}
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ServerCapabilities {
     #[prost(bool, tag = "1")]
@@ -829,27 +822,6 @@ pub mod open_ephemeral_resource {
     }
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct RenewEphemeralResource {}
-/// Nested message and enum types in `RenewEphemeralResource`.
-pub mod renew_ephemeral_resource {
-    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-    pub struct Request {
-        #[prost(string, tag = "1")]
-        pub type_name: ::prost::alloc::string::String,
-        #[prost(bytes = "vec", optional, tag = "2")]
-        pub private: ::core::option::Option<::prost::alloc::vec::Vec<u8>>,
-    }
-    #[derive(Clone, PartialEq, ::prost::Message)]
-    pub struct Response {
-        #[prost(message, repeated, tag = "1")]
-        pub diagnostics: ::prost::alloc::vec::Vec<super::Diagnostic>,
-        #[prost(message, optional, tag = "2")]
-        pub renew_at: ::core::option::Option<super::Timestamp>,
-        #[prost(bytes = "vec", optional, tag = "3")]
-        pub private: ::core::option::Option<::prost::alloc::vec::Vec<u8>>,
-    }
-}
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct CloseEphemeralResource {}
 /// Nested message and enum types in `CloseEphemeralResource`.
 pub mod close_ephemeral_resource {
@@ -881,25 +853,6 @@ pub mod get_functions {
         >,
         #[prost(message, repeated, tag = "2")]
         pub diagnostics: ::prost::alloc::vec::Vec<super::Diagnostic>,
-    }
-}
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
-pub struct CallFunction {}
-/// Nested message and enum types in `CallFunction`.
-pub mod call_function {
-    #[derive(Clone, PartialEq, ::prost::Message)]
-    pub struct Request {
-        #[prost(string, tag = "1")]
-        pub name: ::prost::alloc::string::String,
-        #[prost(message, repeated, tag = "2")]
-        pub arguments: ::prost::alloc::vec::Vec<super::DynamicValue>,
-    }
-    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
-    pub struct Response {
-        #[prost(message, optional, tag = "1")]
-        pub result: ::core::option::Option<super::DynamicValue>,
-        #[prost(message, optional, tag = "2")]
-        pub error: ::core::option::Option<super::FunctionError>,
     }
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
@@ -1162,13 +1115,6 @@ pub mod provider_server {
             tonic::Response<super::open_ephemeral_resource::Response>,
             tonic::Status,
         >;
-        async fn renew_ephemeral_resource(
-            &self,
-            request: tonic::Request<super::renew_ephemeral_resource::Request>,
-        ) -> std::result::Result<
-            tonic::Response<super::renew_ephemeral_resource::Response>,
-            tonic::Status,
-        >;
         async fn close_ephemeral_resource(
             &self,
             request: tonic::Request<super::close_ephemeral_resource::Request>,
@@ -1215,13 +1161,6 @@ pub mod provider_server {
             request: tonic::Request<super::get_functions::Request>,
         ) -> std::result::Result<
             tonic::Response<super::get_functions::Response>,
-            tonic::Status,
-        >;
-        async fn call_function(
-            &self,
-            request: tonic::Request<super::call_function::Request>,
-        ) -> std::result::Result<
-            tonic::Response<super::call_function::Response>,
             tonic::Status,
         >;
         async fn stop_provider(
@@ -2018,55 +1957,6 @@ pub mod provider_server {
                     };
                     Box::pin(fut)
                 }
-                "/tfplugin6.Provider/RenewEphemeralResource" => {
-                    #[allow(non_camel_case_types)]
-                    struct RenewEphemeralResourceSvc<T: Provider>(pub Arc<T>);
-                    impl<
-                        T: Provider,
-                    > tonic::server::UnaryService<
-                        super::renew_ephemeral_resource::Request,
-                    > for RenewEphemeralResourceSvc<T> {
-                        type Response = super::renew_ephemeral_resource::Response;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<
-                                super::renew_ephemeral_resource::Request,
-                            >,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Provider>::renew_ephemeral_resource(&inner, request)
-                                    .await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = RenewEphemeralResourceSvc(inner);
-                        let codec = tonic_prost::ProstCodec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
                 "/tfplugin6.Provider/CloseEphemeralResource" => {
                     #[allow(non_camel_case_types)]
                     struct CloseEphemeralResourceSvc<T: Provider>(pub Arc<T>);
@@ -2346,51 +2236,6 @@ pub mod provider_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = GetFunctionsSvc(inner);
-                        let codec = tonic_prost::ProstCodec::default();
-                        let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(
-                                accept_compression_encodings,
-                                send_compression_encodings,
-                            )
-                            .apply_max_message_size_config(
-                                max_decoding_message_size,
-                                max_encoding_message_size,
-                            );
-                        let res = grpc.unary(method, req).await;
-                        Ok(res)
-                    };
-                    Box::pin(fut)
-                }
-                "/tfplugin6.Provider/CallFunction" => {
-                    #[allow(non_camel_case_types)]
-                    struct CallFunctionSvc<T: Provider>(pub Arc<T>);
-                    impl<
-                        T: Provider,
-                    > tonic::server::UnaryService<super::call_function::Request>
-                    for CallFunctionSvc<T> {
-                        type Response = super::call_function::Response;
-                        type Future = BoxFuture<
-                            tonic::Response<Self::Response>,
-                            tonic::Status,
-                        >;
-                        fn call(
-                            &mut self,
-                            request: tonic::Request<super::call_function::Request>,
-                        ) -> Self::Future {
-                            let inner = Arc::clone(&self.0);
-                            let fut = async move {
-                                <T as Provider>::call_function(&inner, request).await
-                            };
-                            Box::pin(fut)
-                        }
-                    }
-                    let accept_compression_encodings = self.accept_compression_encodings;
-                    let send_compression_encodings = self.send_compression_encodings;
-                    let max_decoding_message_size = self.max_decoding_message_size;
-                    let max_encoding_message_size = self.max_encoding_message_size;
-                    let inner = self.inner.clone();
-                    let fut = async move {
-                        let method = CallFunctionSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

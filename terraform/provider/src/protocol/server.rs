@@ -435,14 +435,6 @@ impl Provider for Server {
     }
 
     /// Nothing here asks to be renewed: what is opened outlives a run, or ends with it.
-    async fn renew_ephemeral_resource(
-        &self,
-        request: Request<pb::renew_ephemeral_resource::Request>,
-    ) -> Answer<pb::renew_ephemeral_resource::Response> {
-        let private = request.into_inner().private;
-        Ok(Response::new(pb::renew_ephemeral_resource::Response { private, ..Default::default() }))
-    }
-
     async fn close_ephemeral_resource(
         &self,
         request: Request<pb::close_ephemeral_resource::Request>,
@@ -453,12 +445,6 @@ impl Provider for Server {
 
     async fn get_functions(&self, _: Request<pb::get_functions::Request>) -> Answer<pb::get_functions::Response> {
         Ok(Response::new(pb::get_functions::Response::default()))
-    }
-
-    async fn call_function(&self, request: Request<pb::call_function::Request>) -> Answer<pb::call_function::Response> {
-        let text = format!("function {} not found", request.get_ref().name);
-        let error = Some(pb::FunctionError { text, function_argument: None });
-        Ok(Response::new(pb::call_function::Response { result: None, error }))
     }
 
     async fn stop_provider(&self, _: Request<pb::stop_provider::Request>) -> Answer<pb::stop_provider::Response> {
