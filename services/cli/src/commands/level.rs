@@ -5,7 +5,7 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::json;
 use wheelhouse_base::release::Release;
-use wheelhouse_base::rfc3339;
+use wheelhouse_base::{Timestamp, rfc3339};
 use wheelhouse_client::{Client, ListOptions, PatchKind};
 use wheelhouse_kinds::fleet::level::{NAME, OlderProgram, ServiceLevel, older_programs};
 use wheelhouse_kinds::fleet::{GROUP, Host, SYSTEM_NAMESPACE, VERSION};
@@ -24,7 +24,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 pub enum Command {
     /// Show the level, and what it waits for.
     Show,
-    /// Allow the new release's features now. A rollback may then lose what only the new release can store.
+    /// Allow the new release's features now, and end a hold. A rollback may then lose what only the new release can store.
     Raise,
     /// Keep the level from rising by itself, a day after the upgrade.
     Hold,
@@ -54,13 +54,13 @@ async fn carry_out(client: &Client, command: Command) -> Result<(ServiceLevel, V
     let maps = client.api("", "v1", "configmaps", SYSTEM_NAMESPACE);
     let stored: Option<ConfigMap> = maps.find(NAME).await.map_err(refused)?;
     let hosts: Vec<Host> = client.api(GROUP, VERSION, "hosts", "").items(&ListOptions::default()).await.map_err(refused)?;
-    let (present, older) = (ServiceLevel::of(stored.as_ref()), older_programs(&hosts));
+    let (recorded, older) = (ServiceLevel::of(stored.as_ref()), older_programs(&hosts));
+    // After a rollback of all hosts, no leader is left that would lower the record.
+    let present = if older.is_empty() { recorded } else { ServiceLevel { held: recorded.held, ..ServiceLevel::OLDEST } };
     let next = match command {
         Command::Show => present,
         Command::Raise if older.is_empty() => ServiceLevel::NEWEST,
-        Command::Raise => {
-            return Err(CliError::Failed(format!("cannot raise the level; upgrade these programs, or delete their Hosts:{}", lines(&older))));
-        }
+        Command::Raise => return Err(CliError::Failed(format!("cannot raise the level; upgrade or remove these programs:{}", lines(&older)))),
         Command::Hold | Command::Resume => ServiceLevel { held: command == Command::Hold, ..present },
     };
     if next != present {
@@ -79,7 +79,7 @@ fn describe(level: ServiceLevel, older: &[OlderProgram]) -> String {
     let newest = Release::CURRENT;
     let state = match level.rises_at() {
         _ if !older.is_empty() => format!("These programs keep it from rising to {newest}:{}", lines(older)),
-        Some(time) => format!("It rises to {newest} at {}.", rfc3339(time)),
+        Some(time) => format!("It rises to {newest} at {}.", rfc3339(Timestamp::from_secs(time.as_secs()))),
         None if level.level < newest && !level.held => format!("It rises to {newest} in a day."),
         None => String::new(),
     };

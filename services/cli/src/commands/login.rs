@@ -37,10 +37,10 @@ pub async fn login(connection: &Connection, output: Output) -> Result<(), CliErr
     Ok(())
 }
 
-/// The first line of standard input.
+/// The first line of standard input that is not blank.
 fn read_key() -> Result<String, CliError> {
     if !std::io::stdin().is_terminal() {
-        return Ok(read_input()?.lines().next().unwrap_or_default().to_owned());
+        return Ok(read_input()?.trim_start().lines().next().unwrap_or_default().to_owned());
     }
     let interactive = std::io::stderr().is_terminal();
     if interactive {
