@@ -223,7 +223,7 @@ mod tests {
 
     #[test]
     fn a_byte_order_mark_wrapped_base64_and_an_ipv6_server_are_accepted() {
-        let data = STANDARD.encode("-----BEGIN CERTIFICATE-----\nAQID\n-----END CERTIFICATE-----\n");
+        let data = STANDARD.encode("-----BEGIN CERTIFICATE-----\nMAA=\n-----END CERTIFICATE-----\n");
         let (first, second) = data.split_at(38);
         for style in ["|", ">-", ""] {
             let text = format!(
@@ -231,7 +231,7 @@ mod tests {
                  clusters:\n- name: b\n  cluster:\n    server: https://[::1]\n    certificate-authority-data: {style}\n      {first}\r\n      {second}\n"
             );
             let connection = Connection::parse(&text).unwrap();
-            assert_eq!(connection.authority(), Some(&[1, 2, 3][..]));
+            assert_eq!(connection.authority(), Some(&[0x30, 0][..]));
             assert_eq!((connection.target.address.as_str(), connection.target.server_name.as_str()), ("[::1]:443", "::1"));
         }
     }

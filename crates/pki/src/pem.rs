@@ -6,6 +6,7 @@ use pem::{EncodeConfig, LineEnding, Pem};
 use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject;
 use wheelhouse_base::text;
+use x509_parser::asn1_rs::{Any, FromDer};
 
 const CERTIFICATE_START: &str = "-----BEGIN CERTIFICATE-----";
 
@@ -20,6 +21,8 @@ pub enum SavedCertificatesError {
     Missing,
     #[error("certificate {0} of the file is damaged or incomplete")]
     Damaged(usize),
+    #[error("the file mixes encodings, or is UTF-16 without a byte order mark; save it as UTF-8")]
+    Encoding,
 }
 
 pub(crate) fn encode(label: &str, der: &[u8]) -> String {
@@ -28,7 +31,11 @@ pub(crate) fn encode(label: &str, der: &[u8]) -> String {
 
 /// The certificates of a file that a person has saved, as plain PEM. None is skipped silently, unless `#` comments it out.
 pub fn saved_certificates(saved: &[u8]) -> Result<String, SavedCertificatesError> {
-    let text = text::decode_lossy(saved);
+    let text = text::decode_lossy(saved).replace('\t', " ");
+    // PowerShell's `>>` appends UTF-16 to a file of any encoding. Decoding then hides the markers of one part.
+    if String::from_utf8_lossy(saved).replace('\0', "").matches(CERTIFICATE_START).count() > text.matches(CERTIFICATE_START).count() {
+        return Err(SavedCertificatesError::Encoding);
+    }
     // A marker need not start its line, because `cat` may have joined files of any origin.
     let is_comment = |start: usize| text[..start].rsplit(['\n', '\r']).next().is_some_and(|line| line.trim_start().starts_with('#'));
     let is_quoted = |start: usize| text[start + CERTIFICATE_START.len()..].starts_with(|next: char| !next.is_whitespace());
@@ -36,7 +43,9 @@ pub fn saved_certificates(saved: &[u8]) -> Result<String, SavedCertificatesError
     let ends = starts.iter().skip(1).copied().chain([text.len()]);
     let mut plain = String::new();
     for (index, (&start, end)) in starts.iter().zip(ends).enumerate().filter(|(_, (start, _))| !is_comment(**start)) {
-        let der = CertificateDer::from_pem_slice(&text.as_bytes()[start..end]).map_err(|_| SavedCertificatesError::Damaged(index + 1))?;
+        // A lost line leaves valid base64, but less of it than DER's length says.
+        let der = CertificateDer::from_pem_slice(&text.as_bytes()[start..end]).ok().filter(|der| Any::from_der(der).is_ok());
+        let der = der.ok_or(SavedCertificatesError::Damaged(index + 1))?;
         plain += &encode("CERTIFICATE", &der);
     }
     if !plain.is_empty() {
@@ -100,13 +109,18 @@ mod tests {
     use super::*;
     use crate::{Authority, Validity};
 
+    fn certificate(name: &str) -> String {
+        let validity = Validity::lasting(wheelhouse_base::Timestamp::from_secs(1_800_000_000), std::time::Duration::from_secs(60));
+        Authority::create(name, validity).unwrap().certificate_pem()
+    }
+
     #[test]
     fn every_certificate_of_a_saved_file_is_read() {
-        let [first, second] = [encode("CERTIFICATE", &[1; 100]), encode("CERTIFICATE", &[2; 100])];
+        let [first, second] = ["a", "b"].map(certificate);
         let both = format!("{first}{second}");
         let commented: String = second.lines().map(|line| format!("# {line}\n")).collect();
         for saved in [
-            both.replace('\n', " \r\n").into_bytes(),
+            both.replace('\n', " \t\r\n").into_bytes(),
             both.replace('\n', "\r").into_bytes(),
             format!("\u{feff}{first}\u{feff}{second}").into_bytes(),
             format!("{}{}", first.trim_end(), second.trim_end()).into_bytes(),
@@ -120,14 +134,18 @@ mod tests {
 
     #[test]
     fn a_file_without_usable_certificates_is_refused_with_the_cause() {
-        use SavedCertificatesError::{Damaged, Der, Empty, Missing};
-        let validity = Validity::lasting(wheelhouse_base::Timestamp::from_secs(1_800_000_000), std::time::Duration::from_secs(60));
-        let whole = Authority::create("a", validity).unwrap().certificate_pem();
+        use SavedCertificatesError::{Damaged, Der, Empty, Encoding, Missing};
+        let whole = certificate("a");
         assert_eq!(saved_certificates(&certificates_from_pem(&whole)[0]), Err(Der));
         assert_eq!(saved_certificates(b"\xef\xbb\xbf\r\n"), Err(Empty));
         assert_eq!(saved_certificates(encode("PRIVATE KEY", b"key").as_bytes()), Err(Missing));
         assert_eq!(saved_certificates(serde_json::json!({"ca": whole}).to_string().as_bytes()), Err(Missing));
         assert_eq!(saved_certificates(format!("{whole}{}{whole}", &whole[..100]).as_bytes()), Err(Damaged(2)));
+        assert_eq!(saved_certificates(whole.replace(whole.lines().nth(3).unwrap(), "").as_bytes()), Err(Damaged(1)));
+        let (narrow, wide): (_, Vec<u8>) = (whole.as_bytes(), format!("\u{feff}{whole}").encode_utf16().flat_map(u16::to_le_bytes).collect());
+        for parts in [[narrow, &wide[..]], [&wide[..], narrow], [&wide[2..], &[]]] {
+            assert_eq!(saved_certificates(&parts.concat()), Err(Encoding));
+        }
     }
 
     #[test]

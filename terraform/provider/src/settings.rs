@@ -119,7 +119,7 @@ mod tests {
     fn the_block_counts_before_the_environment() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("ca.crt");
-        let pem = "-----BEGIN CERTIFICATE-----\nAQID\n-----END CERTIFICATE-----\n";
+        let pem = "-----BEGIN CERTIFICATE-----\nMAA=\n-----END CERTIFICATE-----\n";
         std::fs::write(&file, pem).unwrap();
         let environment = |name: &str| match name {
             "WHEELHOUSE_ENDPOINT" => Some("https://environment".to_owned()),

@@ -62,10 +62,10 @@ mod tests {
         write("config", CONFIG);
         assert!(read(&path).unwrap_err().to_string().ends_with("ca.crt"));
 
-        write("ca.crt", "-----BEGIN CERTIFICATE----- \r\nAQID \r\n-----END CERTIFICATE----- \r\n");
+        write("ca.crt", "-----BEGIN CERTIFICATE----- \r\nMAA= \r\n-----END CERTIFICATE----- \r\n");
         write("token", "secret\r\n");
         let connection = Connection::parse(&read(&path).unwrap()).unwrap();
-        assert_eq!((connection.authority(), connection.token.as_str()), (Some(&[1, 2, 3][..]), "secret"));
+        assert_eq!((connection.authority(), connection.token.as_str()), (Some(&[0x30, 0][..]), "secret"));
 
         let absolute = CONFIG.replace("ca.crt", folder.path().join("ca.crt").to_str().unwrap());
         assert!(Connection::parse(&absolute).is_err(), "a kubeconfig that is not read from disk opens no file");
