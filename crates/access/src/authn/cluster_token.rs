@@ -116,12 +116,8 @@ impl TokenKey {
         Self { key, context: format!("wheelhouse/cluster-token/{}", bundle.cluster) }
     }
 
-    pub fn seal(&self, token: &ClusterToken) -> Result<String, SealError> {
-        self.seal_with_creators(token, &[])
-    }
-
     /// `creators` are the users and keys that the token's key stems from.
-    pub fn seal_with_creators(&self, token: &ClusterToken, creators: &[String]) -> Result<String, SealError> {
+    pub fn seal(&self, token: &ClusterToken, creators: &[String]) -> Result<String, SealError> {
         let mut contents = serde_json::json!(token);
         if !creators.is_empty() {
             contents["creators"] = serde_json::json!(creators);
@@ -175,7 +171,7 @@ mod tests {
     fn token_opens_only_in_its_cluster_and_until_it_expires() {
         let (own, token) = (bundle(), login(Role::Viewer));
         let key = TokenKey::of(&own);
-        let sealed = key.seal(&token).unwrap();
+        let sealed = key.seal(&token, &[]).unwrap();
         assert_eq!(key.open(&sealed, NOW), Ok(token));
         assert_eq!(key.open(&sealed, NOW.plus(LIFE)), Err(OpenError::Expired));
 
@@ -191,11 +187,11 @@ mod tests {
     #[test]
     fn tokens_survive_a_rotation_of_the_data_key_until_the_old_key_is_retired() {
         let mut bundle = bundle();
-        let old = TokenKey::of(&bundle).seal(&login(Role::Viewer)).unwrap();
+        let old = TokenKey::of(&bundle).seal(&login(Role::Viewer), &[]).unwrap();
         bundle.stage(KeyKind::Data, NOW).unwrap();
         let staged = TokenKey::of(&bundle);
         bundle.activate(KeyKind::Data);
-        let new = TokenKey::of(&bundle).seal(&login(Role::Viewer)).unwrap();
+        let new = TokenKey::of(&bundle).seal(&login(Role::Viewer), &[]).unwrap();
         let opens = |key: TokenKey| [&old, &new].map(|token| key.open(token, NOW).is_ok());
         assert_eq!(opens(staged), [true, true]);
         assert_eq!(opens(TokenKey::of(&bundle)), [true, true]);

@@ -95,7 +95,7 @@ impl<'a> Copier<'a> {
                 }
                 Err(error) => tracing::warn!(volume, error, "failed to copy a volume"),
             }
-            self.unreported = Some((volume.clone(), Report::new(ticket.order, result)));
+            self.unreported = Some((volume.clone(), Report { order: ticket.order, result }));
         }
         self.answered.insert(volume.clone(), *order);
         Ok(true)

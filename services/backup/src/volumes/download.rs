@@ -64,7 +64,8 @@ impl VolumeBackups {
         let is_part = |file: &ResticFile| matches!(file.folder(), "" | "data") || manifest.files.contains(&file.to_string());
         if let Some(folder @ ("keys" | "index" | "snapshots")) = path.strip_suffix('/') {
             let files = repository.list(folder).await.map_err(unavailable)?;
-            let files: Vec<Listed> = files.iter().filter(|(file, _)| is_part(file)).map(|(file, size)| Listed::new(file.name(), *size)).collect();
+            let files: Vec<Listed> =
+                files.iter().filter(|(file, _)| is_part(file)).map(|(file, size)| Listed { name: file.name().to_owned(), size: *size }).collect();
             return Ok(encode(&files));
         }
         read_file(request, repository, &ResticFile::parse(path).filter(is_part).ok_or_else(Status::path_not_found)?).await

@@ -35,7 +35,7 @@ impl VolumeBackups {
         let repository = self.archive()?.repository(name, created.ok_or_else(|| refusal("no copy of this volume is under way"))?);
         if let Some(folder @ ("keys" | "index" | "snapshots")) = path.strip_suffix('/').filter(|_| !is_post) {
             let files = repository.list(folder).await.map_err(unavailable)?;
-            return Ok(encode(&Vec::from_iter(files.iter().map(|(file, size)| Listed::new(file.name(), *size)))));
+            return Ok(encode(&Vec::from_iter(files.iter().map(|(file, size)| Listed { name: file.name().to_owned(), size: *size }))));
         }
         let file = ResticFile::parse(path).ok_or_else(Status::path_not_found)?;
         if !is_post {

@@ -76,7 +76,7 @@ impl Fixture {
     }
 
     fn seal(&self, token: &ClusterToken) -> String {
-        self.members.key.seal(token).unwrap()
+        self.members.key.seal(token, &[]).unwrap()
     }
 
     /// The groups of a request's user.

@@ -73,18 +73,6 @@ pub struct Listed {
     pub size: u64,
 }
 
-impl Report {
-    pub fn new(order: u64, result: Result<Done, String>) -> Self {
-        Self { order, result }
-    }
-}
-
-impl Listed {
-    pub fn new(name: &str, size: u64) -> Self {
-        Self { name: name.to_owned(), size }
-    }
-}
-
 /// The number of each volume's latest order.
 pub fn orders(node: &ObjectMeta) -> BTreeMap<String, u64> {
     let parse = |(key, number): (&String, &String)| {
