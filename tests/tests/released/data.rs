@@ -128,6 +128,8 @@ fn clone_is_still_held(saved: &Saved) {
 
 /// The moment is from before the rotation, so this reads backups of the old data key.
 fn past_moment_can_be_cloned(saved: &Saved, shop: &Kubectl) {
+    // The account of 0.5.0's data has as many clusters as its quota allows.
+    saved.wheelhouse(&["cluster", "delete", "copy", "--yes", "--wait"]).ok();
     let source = format!("shop@{}", saved.text("moment").trim());
     saved.wheelhouse(&["cluster", "create", "then", "--from", &source, "--wait=2m"]).ok();
     let setting = |kubectl: &Kubectl| kubectl.run(&["-n", "apps", "get", "configmap/settings", "-o", "jsonpath={.data.v}"]).ok();

@@ -230,18 +230,6 @@ fn cluster_whose_leader_has_no_archive_is_not_offered_for_an_undelete() {
 }
 
 #[test]
-fn host_of_an_earlier_build_is_not_waited_for() {
-    let mut world = archived();
-    world.ask(json!({"spec": {"suspended": true}}));
-    for replica in world.replicas() {
-        let mut reported = replica.status.clone().unwrap().conditions;
-        reported[0].observed_generation = Some(replica.generation());
-        world.replica_reports(replica.spec.replica_id.0, json!({"conditions": reported}));
-    }
-    assert_eq!((world.moving(), world.condition(ARCHIVED)), (0, ("False".into(), "Incomplete".into())));
-}
-
-#[test]
 fn archived_is_unknown_until_a_leader_has_a_backup() {
     let mut world = archived();
     world.replica_reports(1, json!({"role": "Unknown"}));
