@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use wheelhouse_kubelet::volumes::trash::Trash;
 use wheelhouse_node::node_disk::NodeDisk;
 use wheelhouse_runtime::shutdown::stop_pair;
@@ -58,6 +58,9 @@ fn deleted_volume_returns(saved: &Saved, shop: &Kubectl) {
     let (_running, stop) = stop_pair();
     let client = saved.time.client(&shop.kubeconfig());
     runtime.spawn(NodeDisk { client, node_name: NODE.to_owned(), root, trash, cluster }.run(stop));
+    // A preview trusts only a node that reports, which is the kubelet's part.
+    let ready = json!({"status": {"conditions": [{"type": "Ready", "status": "True", "lastHeartbeatTime": format!("{:.0}", saved.time.now())}]}});
+    shop.run(&["patch", "node", NODE, "--subresource=status", "--patch", &ready.to_string()]).ok();
     let restore = ["cluster", "restore", "shop", "--at", revision, "--namespace=default", "--kind=persistentvolumeclaims/files"];
     let preview = saved.wheelhouse(&restore).ok();
     assert!(preview.contains(&format!("its data still exists on node {NODE}")), "{preview}");
