@@ -172,6 +172,7 @@ fn rolling_upgrade_keeps_the_level_down_until_the_last_older_program_is_gone() {
     let service = Service::start();
     fix_system_size(&service);
     let mut machine = Machine::join(&service, NEW_HOSTS[0]);
+    until("the host has started", SOON, || service.log(NEW_HOSTS[0]).contains("host started").then_some(()));
     machine.restart_with(older_host());
     let port = || format!("127.0.0.1:{}", free_port());
     let start =
