@@ -184,7 +184,7 @@ impl Api {
                 problem.detail
             )));
         }
-        Err(ApiError::Refused { code: status.as_u16(), problem, retry_after })
+        Err(ApiError::Refused { code: status.as_u16(), problem: Box::new(problem), retry_after })
     }
 
     fn unreachable(&self, error: &ClientError) -> ApiError {
@@ -229,7 +229,7 @@ impl Api {
             }
             let Some(thing) = thing else {
                 let problem = Problem { detail: format!("{what}: it is not there"), ..Problem::default() };
-                return Err(ApiError::Refused { code: 404, problem, retry_after: None });
+                return Err(ApiError::Refused { code: 404, problem: Box::new(problem), retry_after: None });
             };
             progress(&thing);
             after = thing.json["resourceVersion"].as_str().unwrap_or_default().to_owned();

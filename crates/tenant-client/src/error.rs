@@ -6,7 +6,7 @@ use wheelhouse_tenant_types::Problem;
 pub enum ApiError {
     /// The tenant API said no.
     #[error("{}", problem.detail)]
-    Refused { code: u16, problem: Problem, retry_after: Option<u64> },
+    Refused { code: u16, problem: Box<Problem>, retry_after: Option<u64> },
     /// Nobody answered. Unless `sent` is false, what was asked for may have been done.
     #[error("cannot reach {address}: {reason}")]
     Unreachable { address: String, reason: String, sent: bool },
@@ -43,7 +43,7 @@ mod tests {
 
     #[test]
     fn only_what_another_try_may_mend_passes() {
-        let refused = |code| ApiError::Refused { code, problem: Problem::default(), retry_after: None };
+        let refused = |code| ApiError::Refused { code, problem: Box::default(), retry_after: None };
         assert!([429, 500, 503, 504].into_iter().all(|code| refused(code).may_pass()));
         assert!(![400, 401, 403, 404, 409, 422].into_iter().any(|code| refused(code).may_pass()));
         assert!(ApiError::Unreachable { address: String::new(), reason: String::new(), sent: false }.may_pass());

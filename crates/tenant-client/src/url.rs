@@ -15,7 +15,7 @@ const MAX_NAME: usize = 253;
 pub fn item(collection: &str, what: &str, name: &str) -> Result<String, ApiError> {
     if matches!(name, "" | "." | "..") || name.contains(['/', '%']) || name.len() > MAX_NAME {
         let problem = Problem { detail: format!("{what} {name:?} not found"), ..Problem::default() };
-        return Err(ApiError::Refused { code: 404, problem, retry_after: None });
+        return Err(ApiError::Refused { code: 404, problem: Box::new(problem), retry_after: None });
     }
     Ok(format!("{collection}/{}", escape(name)))
 }

@@ -55,7 +55,7 @@ impl CliError {
 impl From<ApiError> for CliError {
     fn from(error: ApiError) -> Self {
         match error {
-            ApiError::Refused { code, problem, .. } => CliError::Refused { code, detail: crate::messages::refusal(problem) },
+            ApiError::Refused { code, problem, .. } => CliError::Refused { code, detail: crate::messages::refusal(*problem) },
             ApiError::Unreachable { address, reason, .. } => CliError::Unreachable { address, reason },
             ApiError::TimedOut { what, seconds } => CliError::TimedOut { what, seconds },
             ApiError::Settings(detail) => CliError::Usage(detail),

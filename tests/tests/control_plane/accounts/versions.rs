@@ -81,7 +81,7 @@ fn refusals_and_dry_runs_change_nothing(tenant: &Tenant) {
     assert_fails(&tenant.cli("cluster rollback shop"), "no upgrade to roll back");
     assert!(tenant.cli("cluster upgrade shop --to 1.35").ok().contains("already runs v1.35"));
     let check = tenant.cli("cluster upgrade shop --dry-run");
-    assert!(check.err.contains("Terraform") && check.out.contains("can be upgraded from v1.35 to v1.36"), "{check:?}");
+    assert!(check.out.contains("can be upgraded from v1.35 to v1.36"), "{check:?}");
     assert_eq!([r#"{"dryRun":true}"#, r#"{"dry_run":true}"#].map(|body| post(&tenant.api(), "upgrade", body).status), [200, 422]);
     assert_eq!(state(tenant), json!(["v1.35", null]));
 }

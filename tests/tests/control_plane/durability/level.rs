@@ -25,8 +25,9 @@ pub(super) fn until_level(service: &Service, release: Release, older: &[&str]) {
 /// A client of the system cluster that calls itself what a tenant API of 0.5.0 does.
 fn older_tenant_api(service: &Service, runtime: &tokio::runtime::Runtime) -> Client {
     let _entered = runtime.enter();
-    let client = kubeconfig::client_of_file(&service.data().join("host-a/credentials/tenant-api.kubeconfig")).unwrap().user_agent("wheelhouse-api");
-    runtime.block_on(client.api("", "v1", "namespaces", "").get::<Value>("default")).unwrap();
+    let file = service.data().join("host-a/credentials/tenant-api.kubeconfig");
+    let client = kubeconfig::client_of_file(&file).expect("the kubeconfig is valid").user_agent("wheelhouse-api");
+    runtime.block_on(client.api("", "v1", "namespaces", "").get::<Value>("default")).expect("the system cluster responds");
     client
 }
 

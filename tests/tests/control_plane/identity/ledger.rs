@@ -122,7 +122,7 @@ fn token_secret(creator: &Https, name: &str) -> Https {
 
 fn bootstrap_token(creator: &Https) -> Https {
     let made = BootstrapToken::generate(|length| vec![7; length]);
-    creator.post("/api/v1/namespaces/kube-system/secrets", &made.secret("2999-01-01T00:00:00Z", "")).json();
+    creator.post("/api/v1/namespaces/kube-system/secrets", made.secret("2999-01-01T00:00:00Z", "")).json();
     bearer(creator, &made.text())
 }
 

@@ -55,7 +55,7 @@ pub async fn list(api: &Api, output: Output, Backups { name: cluster, claim, .. 
 }
 
 pub async fn copy(api: &Api, output: Output, BackupVolumes { name, claim, wait }: BackupVolumes) -> Result<(), CliError> {
-    let ordered = api.copy_volumes(&name, &CopyVolumesRequest { claim: claim }).await?.value;
+    let ordered = api.copy_volumes(&name, &CopyVolumesRequest { claim }).await?.value;
     let Some(limit) = wait else {
         show(output, &ordered);
         output::hint(&format!("To see the result: wheelhouse cluster backups {name} --volumes"));

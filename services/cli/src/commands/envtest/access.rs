@@ -125,20 +125,19 @@ impl AccessFlags {
         let mut admission = Admission::default();
         self.plugins.apply(&mut admission)?;
         overrides.apply(&mut admission)?;
-        let mut switches = TestSwitches::default();
-        switches.hides_node_metrics = true;
-        switches.resets_metrics = true;
-        switches.checks_owner_references = admission.owner_references;
-        switches.disabled_plugins = admission.disabled;
-        switches.fixed_decision = match self.authorization_mode.as_slice() {
-            modes if modes.contains(&Mode::AlwaysAllow) => Some(Decision::Allow { reason: String::new() }),
-            modes if modes.contains(&Mode::Rbac) => None,
-            modes if modes.contains(&Mode::Node) => return Err(CliError::Usage("--authorization-mode: Node needs RBAC too".to_owned())),
-            _ => Some(Decision::NoOpinion { reason: "Everything is forbidden.".to_owned() }),
+        let switches = TestSwitches {
+            hides_node_metrics: true,
+            resets_metrics: true,
+            checks_owner_references: admission.owner_references,
+            disabled_plugins: admission.disabled,
+            fixed_decision: match self.authorization_mode.as_slice() {
+                modes if modes.contains(&Mode::AlwaysAllow) => Some(Decision::Allow { reason: String::new() }),
+                modes if modes.contains(&Mode::Rbac) => None,
+                modes if modes.contains(&Mode::Node) => return Err(CliError::Usage("--authorization-mode: Node needs RBAC too".to_owned())),
+                _ => Some(Decision::NoOpinion { reason: "Everything is forbidden.".to_owned() }),
+            },
+            static_tokens: self.token_auth_file.as_ref().map(|path| parse_tokens(&read(path)?)).transpose()?.unwrap_or_default(),
         };
-        if let Some(path) = &self.token_auth_file {
-            switches.static_tokens = parse_tokens(&read(path)?)?;
-        }
         let security = security.with_test_switches(switches);
         Ok(if admission.node_restriction { security.with_node_restriction() } else { security })
     }

@@ -41,7 +41,7 @@ pub fn read(folder: &Path, source: &Source) -> Result<ImportKeys, CliError> {
             ImportField::ServiceAccountKey => layout.service_account_keys.iter().find(|name| exists(name)).unwrap_or(&layout.service_account_keys[0]),
         })
     };
-    let read = |field| wheelhouse_runtime::files::read_text(&path(field)).map_err(|error| CliError::file(&path(field), error));
+    let read = |field| wheelhouse_runtime::files::read_text(path(field)).map_err(|error| CliError::file(&path(field), error));
     let keys = ImportedKeys {
         ca_certificate: read(ImportField::CaCertificate)?,
         ca_key: read(ImportField::CaKey)?,
