@@ -62,7 +62,7 @@ impl Idempotency {
         let Some(key) = &self.key else { return Draw::fresh() };
         // No part holds the byte between them, so ("a", "bc") is not ("ab", "c").
         let text = ["idempotency", caller.id(), what, key].join("\0");
-        // Whoever knows another member's Idempotency-Key must not get that member's secret. Keys without a role are all owners, and share theirs.
+        // Reusing another member's Idempotency-Key must not return that member's secret. API keys without a role are owners, and share one scope.
         let text = if caller.has_role_key() { [caller.user(), &text].join("\0") } else { text };
         Draw::of_key(hmac::sign(&app.form_key, text.as_bytes()).as_ref()).with_fingerprint(self.fingerprint.clone())
     }

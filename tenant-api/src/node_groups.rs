@@ -44,7 +44,7 @@ pub fn new_request(name: String, provider: Option<String>, settings: Settings) -
     Ok(NodeGroupRequest { name, provider, settings })
 }
 
-/// `serde(flatten)` does not refuse unknown fields, so the two are told apart here.
+/// `serde(flatten)` does not refuse unknown fields, so `name` and `provider` are read separately from the settings.
 fn read_request(bytes: &Bytes) -> Result<NodeGroupRequest, Problem> {
     let mut all: Map<String, Value> = body(bytes)?;
     let mut text = |field: &str| match all.remove(field) {

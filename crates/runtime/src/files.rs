@@ -21,7 +21,7 @@ pub fn read_text(path: impl AsRef<Path>) -> io::Result<String> {
     Ok(text::decode(&std::fs::read(path)?).map_err(invalid_data)?.into_owned())
 }
 
-/// The certificates of a CA file, as plain PEM. Fails if it has none, or a damaged one.
+/// The certificates of a CA file, as plain PEM. Fails if the file has no certificate, or if one is damaged.
 pub fn read_certificates(path: impl AsRef<Path>) -> io::Result<String> {
     wheelhouse_pki::saved_certificates(&std::fs::read(path)?).map_err(invalid_data)
 }

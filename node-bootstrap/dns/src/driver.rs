@@ -57,7 +57,7 @@ pub enum DnsError {
     Listen(SocketAddr, #[source] std::io::Error),
 }
 
-/// Runs until it is told to stop. `open` chooses the ports, and its error stops the server; everything else is tried again for ever.
+/// Runs until stopped. `open` chooses the ports, and the server stops if it fails. All other errors are retried.
 ///
 /// Each change of `pod_ranges` adds to [`Config::cluster_networks`].
 pub async fn run<Opening: Future<Output = Result<(), DnsError>>>(

@@ -35,7 +35,7 @@ fn window_and_reservation_are_kept(saved: &Saved) {
     let plan = saved.wheelhouse(&["cluster", "maintenance", "later"]).ok();
     assert!(["Window: Sat 02:00-06:00 Europe/Berlin", "Next window: ", "agents", "machines"].iter().all(|part| plan.contains(part)), "{plan}");
 
-    // The Cluster's condition is stored, whereas each host reports anew what it reserves.
+    // Check the hosts' reports, because the Cluster's condition may still be the saved one.
     let operator = Kubectl::new(saved.path("data/system.kubeconfig"));
     until("each host of this build reserves the memory", TIMEOUT, || {
         let hosts: Vec<Host> = serde_json::from_value(operator.run(&["get", "hosts", "-o", "json"]).json()["items"].take()).ok()?;
