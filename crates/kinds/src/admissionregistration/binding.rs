@@ -1,7 +1,6 @@
 //! What both sorts of binding have in common: a policy's name, its parameters, and the requests that they narrow it to.
 
 use k8s_openapi::api::admissionregistration::v1::{MatchResources, ParamRef};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use wheelhouse_meta::validation as names;
 
 use super::{params, rules};
@@ -10,8 +9,8 @@ use crate::prelude::*;
 pub const COLUMNS: &[Column] =
     &[table::NAME, table::text("PolicyName", "Name of the bound policy."), table::text("ParamRef", "Reference to the parameters."), table::AGE];
 
-pub fn row(metadata: &ObjectMeta, policy: &str, parameters: &Option<ParamRef>, now: Timestamp) -> Vec<Value> {
-    vec![table::name(metadata), policy.into(), params::cell(parameters), table::age(metadata, now)]
+pub fn cells(policy: &str, parameters: &Option<ParamRef>) -> Vec<Value> {
+    vec![policy.into(), params::cell(parameters)]
 }
 
 pub fn validate(policy: &str, parameters: &Option<ParamRef>, resources: &Option<MatchResources>) -> ErrorList {

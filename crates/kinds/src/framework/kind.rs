@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use std::marker::PhantomData;
 use std::sync::OnceLock;
 
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -273,7 +274,7 @@ pub trait Kind: Send + Sync + 'static {
 ///
 /// The structs that the hooks of a write receive may lack `metadata.managed_fields`, which belongs to the registry.
 pub trait TypedKind: Send + Sync + 'static {
-    type Object: Serialize + DeserializeOwned;
+    type Object: Serialize + DeserializeOwned + k8s_openapi::Metadata<Ty = ObjectMeta>;
     const INFO: KindInfo;
     const STRATEGY: Strategy = Strategy::DEFAULT;
     const NAME_RULE: NameRule = NameRule::Subdomain;
@@ -344,9 +345,16 @@ pub trait TypedKind: Send + Sync + 'static {
     /// Whether the hooks of a write to `status` work without `spec.template`.
     const STATUS_IGNORES_TEMPLATE: bool = false;
 
-    const COLUMNS: &'static [Column];
+    const COLUMNS: &'static [Column] = &[super::table::NAME, super::table::CREATED_AT];
 
-    fn row(object: &Self::Object, now: Timestamp) -> Vec<Value>;
+    /// One for each of [`TypedKind::COLUMNS`], but for the name, the age and the time of creation, which [`TypedKind::row`] fills.
+    fn cells(_: &Self::Object, _: Timestamp) -> Vec<Value> {
+        Vec::new()
+    }
+
+    fn row(object: &Self::Object, now: Timestamp) -> Vec<Value> {
+        super::table::row(Self::COLUMNS, k8s_openapi::Metadata::metadata(object), Self::cells(object, now), now)
+    }
 
     const SELECTABLE: &'static [&'static str] = &[];
 

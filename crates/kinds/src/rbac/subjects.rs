@@ -16,8 +16,7 @@ pub const COLUMNS: &[Column] = &[
     table::wide("ServiceAccounts", "Bound service accounts, as NAMESPACE/NAME."),
 ];
 
-/// The cells after the name and the age are put in.
-pub fn cells(name: Value, age: Value, role: &RoleRef, subjects: &Option<Vec<Subject>>) -> Vec<Value> {
+pub fn cells(role: &RoleRef, subjects: &Option<Vec<Subject>>) -> Vec<Value> {
     let of = |kind: &str| -> Value {
         let names: Vec<String> = items(subjects)
             .iter()
@@ -26,7 +25,7 @@ pub fn cells(name: Value, age: Value, role: &RoleRef, subjects: &Option<Vec<Subj
             .collect();
         names.join(", ").into()
     };
-    vec![name, format!("{}/{}", role.kind, role.name).into(), age, of("User"), of("Group"), of("ServiceAccount")]
+    vec![format!("{}/{}", role.kind, role.name).into(), of("User"), of("Group"), of("ServiceAccount")]
 }
 
 pub fn apply_defaults(role: &mut RoleRef, subjects: &mut Option<Vec<Subject>>) {

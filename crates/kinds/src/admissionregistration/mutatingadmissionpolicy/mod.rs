@@ -37,13 +37,8 @@ impl TypedKind for MutatingAdmissionPolicyKind {
     const COLUMNS: &'static [Column] =
         &[table::NAME, table::integer("Mutations", "Number of mutations."), table::text("ParamKind", "Kind of the parameters."), table::AGE];
 
-    fn row(object: &MutatingAdmissionPolicy, now: Timestamp) -> Vec<Value> {
+    fn cells(object: &MutatingAdmissionPolicy, _: Timestamp) -> Vec<Value> {
         let spec = object.spec.clone().unwrap_or_default();
-        vec![
-            table::name(&object.metadata),
-            items(&spec.mutations).len().into(),
-            policy::param_kind_cell(&spec.param_kind),
-            table::age(&object.metadata, now),
-        ]
+        vec![items(&spec.mutations).len().into(), policy::param_kind_cell(&spec.param_kind)]
     }
 }

@@ -34,9 +34,9 @@ impl TypedKind for MutatingAdmissionPolicyBindingKind {
 
     const COLUMNS: &'static [Column] = binding::COLUMNS;
 
-    fn row(object: &MutatingAdmissionPolicyBinding, now: Timestamp) -> Vec<Value> {
+    fn cells(object: &MutatingAdmissionPolicyBinding, _: Timestamp) -> Vec<Value> {
         let spec = object.spec.clone().unwrap_or_default();
-        binding::row(&object.metadata, text(&spec.policy_name), &spec.param_ref, now)
+        binding::cells(text(&spec.policy_name), &spec.param_ref)
     }
 }
 

@@ -31,8 +31,8 @@ impl TypedKind for MutatingWebhookConfigurationKind {
 
     const COLUMNS: &'static [Column] = &[table::NAME, table::integer("Webhooks", "Number of webhooks."), table::AGE];
 
-    fn row(object: &MutatingWebhookConfiguration, now: Timestamp) -> Vec<Value> {
-        vec![table::name(&object.metadata), items(&object.webhooks).len().into(), table::age(&object.metadata, now)]
+    fn cells(object: &MutatingWebhookConfiguration, _: Timestamp) -> Vec<Value> {
+        vec![items(&object.webhooks).len().into()]
     }
 }
 

@@ -48,13 +48,8 @@ impl TypedKind for ValidatingAdmissionPolicyKind {
     const COLUMNS: &'static [Column] =
         &[table::NAME, table::integer("Validations", "Number of validations."), table::text("ParamKind", "Kind of the parameters."), table::AGE];
 
-    fn row(object: &ValidatingAdmissionPolicy, now: Timestamp) -> Vec<Value> {
+    fn cells(object: &ValidatingAdmissionPolicy, _: Timestamp) -> Vec<Value> {
         let spec = object.spec.clone().unwrap_or_default();
-        vec![
-            table::name(&object.metadata),
-            items(&spec.validations).len().into(),
-            policy::param_kind_cell(&spec.param_kind),
-            table::age(&object.metadata, now),
-        ]
+        vec![items(&spec.validations).len().into(), policy::param_kind_cell(&spec.param_kind)]
     }
 }

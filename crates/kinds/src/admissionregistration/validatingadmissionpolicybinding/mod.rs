@@ -35,8 +35,8 @@ impl TypedKind for ValidatingAdmissionPolicyBindingKind {
 
     const COLUMNS: &'static [Column] = binding::COLUMNS;
 
-    fn row(object: &ValidatingAdmissionPolicyBinding, now: Timestamp) -> Vec<Value> {
-        binding::row(&object.metadata, &object.spec.policy_name, &object.spec.param_ref, now)
+    fn cells(object: &ValidatingAdmissionPolicyBinding, _: Timestamp) -> Vec<Value> {
+        binding::cells(&object.spec.policy_name, &object.spec.param_ref)
     }
 }
 

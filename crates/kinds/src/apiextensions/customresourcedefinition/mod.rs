@@ -76,12 +76,6 @@ impl TypedKind for CustomResourceDefinitionKind {
         let (new_json, old_json) = (json!(new), json!(old));
         prepare_update(new, &detached::schemas(&new_json), Definition { object: old, schemas: &detached::schemas(&old_json), minor: cx.minor }, cx)
     }
-
-    const COLUMNS: &'static [Column] = &[table::NAME, table::CREATED_AT];
-
-    fn row(object: &CustomResourceDefinition, _: Timestamp) -> Vec<Value> {
-        vec![table::name(&object.metadata), table::created_at(&object.metadata)]
-    }
 }
 
 impl Container for CustomResourceDefinitionKind {

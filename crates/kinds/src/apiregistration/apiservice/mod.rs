@@ -69,7 +69,7 @@ impl TypedKind for APIServiceKind {
         table::AGE,
     ];
 
-    fn row(object: &APIService, now: Timestamp) -> Vec<Value> {
+    fn cells(object: &APIService, _: Timestamp) -> Vec<Value> {
         let service = object.spec.as_ref().and_then(|s| s.service.as_ref());
         let shown = service.map_or_else(|| "Local".to_owned(), |s| format!("{}/{}", text(&s.namespace), text(&s.name)));
         let conditions = object.status.as_ref().map(|s| items(&s.conditions)).unwrap_or_default();
@@ -80,7 +80,7 @@ impl TypedKind for APIServiceKind {
                 _ => c.status.clone(),
             },
         );
-        vec![table::name(&object.metadata), shown.into(), available.into(), table::age(&object.metadata, now)]
+        vec![shown.into(), available.into()]
     }
 }
 

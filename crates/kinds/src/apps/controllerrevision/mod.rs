@@ -34,7 +34,7 @@ impl TypedKind for ControllerRevisionKind {
     const COLUMNS: &'static [Column] =
         &[table::NAME, table::text("Controller", "Controller that owns the revision."), table::text("Revision", "Revision number."), table::AGE];
 
-    fn row(object: &ControllerRevision, now: Timestamp) -> Vec<Value> {
+    fn cells(object: &ControllerRevision, _: Timestamp) -> Vec<Value> {
         let owner = items(&object.metadata.owner_references).iter().find(|o| o.controller == Some(true));
         let controller = owner.map_or_else(
             || "<none>".to_owned(),
@@ -46,7 +46,7 @@ impl TypedKind for ControllerRevisionKind {
                 }
             },
         );
-        vec![table::name(&object.metadata), controller.into(), object.revision.into(), table::age(&object.metadata, now)]
+        vec![controller.into(), object.revision.into()]
     }
 }
 

@@ -19,20 +19,18 @@ pub const COLUMNS: &[Column] = &[
     workload::SELECTOR_COLUMN,
 ];
 
-pub fn row(object: &DaemonSet, now: Timestamp) -> Vec<Value> {
+pub fn cells(object: &DaemonSet) -> Vec<Value> {
     let status = object.status.clone().unwrap_or_default();
     let spec = object.spec.as_ref();
     let pods = spec.and_then(|s| s.template.spec.as_ref());
     let (containers, images) = workload::containers_and_images(spec.map(|s| &s.template));
     vec![
-        table::name(&object.metadata),
         status.desired_number_scheduled.into(),
         status.current_number_scheduled.into(),
         status.number_ready.into(),
         status.updated_number_scheduled.unwrap_or_default().into(),
         status.number_available.unwrap_or_default().into(),
         table::pairs(pods.and_then(|p| p.node_selector.as_ref())),
-        table::age(&object.metadata, now),
         containers,
         images,
         workload::selector_cell(spec.map(|s| &s.selector)),

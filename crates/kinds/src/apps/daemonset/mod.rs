@@ -78,8 +78,8 @@ impl TypedKind for DaemonSetKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &DaemonSet, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &DaemonSet, _: Timestamp) -> Vec<Value> {
+        columns::cells(object)
     }
 }
 

@@ -16,17 +16,15 @@ pub const COLUMNS: &[Column] = &[
     workload::SELECTOR_COLUMN,
 ];
 
-pub fn row(object: &Deployment, now: Timestamp) -> Vec<Value> {
+pub fn cells(object: &Deployment) -> Vec<Value> {
     let status = object.status.clone().unwrap_or_default();
     let spec = object.spec.as_ref();
     let wanted = spec.and_then(|s| s.replicas).unwrap_or_default();
     let (containers, images) = workload::containers_and_images(spec.map(|s| &s.template));
     vec![
-        table::name(&object.metadata),
         format!("{}/{wanted}", status.ready_replicas.unwrap_or_default()).into(),
         status.updated_replicas.unwrap_or_default().into(),
         status.available_replicas.unwrap_or_default().into(),
-        table::age(&object.metadata, now),
         containers,
         images,
         workload::selector_cell(spec.map(|s| &s.selector)),

@@ -74,7 +74,7 @@ impl TypedKind for DeploymentKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &Deployment, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &Deployment, _: Timestamp) -> Vec<Value> {
+        columns::cells(object)
     }
 }

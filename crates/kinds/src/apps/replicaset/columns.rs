@@ -16,16 +16,14 @@ pub const COLUMNS: &[Column] = &[
     workload::SELECTOR_COLUMN,
 ];
 
-pub fn row(object: &ReplicaSet, now: Timestamp) -> Vec<Value> {
+pub fn cells(object: &ReplicaSet) -> Vec<Value> {
     let status = object.status.clone().unwrap_or_default();
     let spec = object.spec.as_ref();
     let (containers, images) = workload::containers_and_images(spec.and_then(|s| s.template.as_ref()));
     vec![
-        table::name(&object.metadata),
         spec.and_then(|s| s.replicas).unwrap_or_default().into(),
         status.replicas.into(),
         status.ready_replicas.unwrap_or_default().into(),
-        table::age(&object.metadata, now),
         containers,
         images,
         workload::selector_cell(spec.map(|s| &s.selector)),

@@ -60,8 +60,8 @@ impl TypedKind for ReplicaSetKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &ReplicaSet, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &ReplicaSet, _: Timestamp) -> Vec<Value> {
+        columns::cells(object)
     }
 }
 

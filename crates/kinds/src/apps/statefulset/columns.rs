@@ -8,10 +8,10 @@ use crate::prelude::*;
 pub const COLUMNS: &[Column] =
     &[table::NAME, table::text("Ready", "Ready and desired number of pods."), table::AGE, workload::CONTAINERS, workload::IMAGES];
 
-pub fn row(object: &StatefulSet, now: Timestamp) -> Vec<Value> {
+pub fn cells(object: &StatefulSet) -> Vec<Value> {
     let spec = object.spec.as_ref();
     let wanted = spec.and_then(|s| s.replicas).unwrap_or_default();
     let ready = object.status.as_ref().and_then(|s| s.ready_replicas).unwrap_or_default();
     let (containers, images) = workload::containers_and_images(spec.map(|s| &s.template));
-    vec![table::name(&object.metadata), format!("{ready}/{wanted}").into(), table::age(&object.metadata, now), containers, images]
+    vec![format!("{ready}/{wanted}").into(), containers, images]
 }

@@ -70,7 +70,7 @@ impl TypedKind for StatefulSetKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &StatefulSet, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &StatefulSet, _: Timestamp) -> Vec<Value> {
+        columns::cells(object)
     }
 }

@@ -18,18 +18,16 @@ pub const COLUMNS: &[Column] = &[
 const SHOWN: usize = 2;
 const UNKNOWN: &str = "<unknown>";
 
-pub fn row(object: &HorizontalPodAutoscaler, now: Timestamp) -> Vec<Value> {
+pub fn cells(object: &HorizontalPodAutoscaler) -> Vec<Value> {
     let spec = &object.spec;
     let status = object.status.clone().unwrap_or_default();
     let target = &spec.scale_target_ref;
     vec![
-        table::name(&object.metadata),
         format!("{}/{}", target.kind, target.name).into(),
         targets(items(&spec.metrics), items(&status.current_metrics)).into(),
         spec.min_replicas.map_or_else(|| "<unset>".to_owned(), |min| min.to_string()).into(),
         spec.max_replicas.into(),
         status.current_replicas.unwrap_or_default().into(),
-        table::age(&object.metadata, now),
     ]
 }
 

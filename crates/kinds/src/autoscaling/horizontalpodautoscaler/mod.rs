@@ -59,7 +59,7 @@ impl TypedKind for HorizontalPodAutoscalerKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &HorizontalPodAutoscaler, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &HorizontalPodAutoscaler, _: Timestamp) -> Vec<Value> {
+        columns::cells(object)
     }
 }

@@ -18,21 +18,19 @@ pub const COLUMNS: &[Column] = &[
     workload::SELECTOR_COLUMN,
 ];
 
-pub fn row(object: &CronJob, now: Timestamp) -> Vec<Value> {
+pub fn cells(object: &CronJob, now: Timestamp) -> Vec<Value> {
     let spec = object.spec.clone();
     let status = object.status.clone().unwrap_or_default();
     let job = spec.job_template.spec.clone().unwrap_or_default();
     let last = status.last_schedule_time.as_ref().map_or_else(|| "<none>".to_owned(), |t| table::since(Some(t), now));
     let (containers, images) = workload::containers_and_images(Some(&job.template));
     vec![
-        table::name(&object.metadata),
         spec.schedule.as_str().into(),
         spec.time_zone.as_deref().unwrap_or("<none>").into(),
         // The cell is text under a column of booleans, as upstream has it.
         if spec.suspend == Some(true) { "True".into() } else { "False".into() },
         items(&status.active).len().into(),
         last.into(),
-        table::age(&object.metadata, now),
         containers,
         images,
         workload::selector_cell(job.selector.as_ref()),

@@ -62,8 +62,8 @@ impl TypedKind for CronJobKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &CronJob, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &CronJob, now: Timestamp) -> Vec<Value> {
+        columns::cells(object, now)
     }
 }
 

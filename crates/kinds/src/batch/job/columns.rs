@@ -16,7 +16,7 @@ pub const COLUMNS: &[Column] = &[
     workload::SELECTOR_COLUMN,
 ];
 
-pub fn row(object: &Job, now: Timestamp) -> Vec<Value> {
+pub fn cells(object: &Job, now: Timestamp) -> Vec<Value> {
     let spec = object.spec.clone().unwrap_or_default();
     let status = object.status.clone().unwrap_or_default();
     let succeeded = status.succeeded.unwrap_or_default();
@@ -30,16 +30,7 @@ pub fn row(object: &Job, now: Timestamp) -> Vec<Value> {
         table::duration(end - start.0.as_microsecond())
     });
     let (containers, images) = workload::containers_and_images(Some(&spec.template));
-    vec![
-        table::name(&object.metadata),
-        state(object).into(),
-        completions.into(),
-        duration.into(),
-        table::age(&object.metadata, now),
-        containers,
-        images,
-        workload::selector_cell(spec.selector.as_ref()),
-    ]
+    vec![state(object).into(), completions.into(), duration.into(), containers, images, workload::selector_cell(spec.selector.as_ref())]
 }
 
 fn state(object: &Job) -> &'static str {

@@ -66,8 +66,8 @@ impl TypedKind for JobKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &Job, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &Job, now: Timestamp) -> Vec<Value> {
+        columns::cells(object, now)
     }
 
     const SELECTABLE: &'static [&'static str] = &["status.successful"];

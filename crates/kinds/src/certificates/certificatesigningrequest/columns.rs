@@ -14,12 +14,10 @@ pub const COLUMNS: &[Column] = &[
     table::text("Condition", "Current state."),
 ];
 
-pub fn row(object: &CertificateSigningRequest, now: Timestamp) -> Vec<Value> {
+pub fn cells(object: &CertificateSigningRequest) -> Vec<Value> {
     let spec = &object.spec;
     let lasting = spec.expiration_seconds.map(|seconds| table::duration(i64::from(seconds) * 1_000_000));
     vec![
-        table::name(&object.metadata),
-        table::age(&object.metadata, now),
         if spec.signer_name.is_empty() { "<none>".into() } else { spec.signer_name.as_str().into() },
         text(&spec.username).into(),
         lasting.unwrap_or_else(|| "<none>".to_owned()).into(),

@@ -63,8 +63,8 @@ impl TypedKind for CertificateSigningRequestKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &CertificateSigningRequest, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &CertificateSigningRequest, _: Timestamp) -> Vec<Value> {
+        columns::cells(object)
     }
 
     const SELECTABLE: &'static [&'static str] = &["spec.signerName"];

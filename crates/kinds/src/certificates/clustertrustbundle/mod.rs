@@ -38,8 +38,8 @@ impl TypedKind for ClusterTrustBundleKind {
 
     const COLUMNS: &'static [Column] = &[table::NAME, table::text("SignerName", "The signer that the certificates belong to, if any.")];
 
-    fn row(object: &ClusterTrustBundle, _: Timestamp) -> Vec<Value> {
-        vec![table::name(&object.metadata), table::or_none(text(&object.spec.signer_name))]
+    fn cells(object: &ClusterTrustBundle, _: Timestamp) -> Vec<Value> {
+        vec![table::or_none(text(&object.spec.signer_name))]
     }
 
     const SELECTABLE: &'static [&'static str] = &["spec.signerName"];

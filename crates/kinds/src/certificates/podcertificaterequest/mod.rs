@@ -66,10 +66,9 @@ impl TypedKind for PodCertificateRequestKind {
         table::text("UnverifiedUserAnnotations", "What the pod's author passes to the signer."),
     ];
 
-    fn row(object: &PodCertificateRequest, _: Timestamp) -> Vec<Value> {
+    fn cells(object: &PodCertificateRequest, _: Timestamp) -> Vec<Value> {
         let spec = &object.spec;
         vec![
-            table::name(&object.metadata),
             spec.pod_name.as_str().into(),
             spec.service_account_name.as_str().into(),
             spec.node_name.as_str().into(),

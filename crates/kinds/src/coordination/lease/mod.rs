@@ -33,9 +33,9 @@ impl TypedKind for LeaseKind {
 
     const COLUMNS: &'static [Column] = &[table::NAME, table::text("Holder", "Identity of the lease holder."), table::AGE];
 
-    fn row(object: &Lease, now: Timestamp) -> Vec<Value> {
+    fn cells(object: &Lease, _: Timestamp) -> Vec<Value> {
         let holder = object.spec.as_ref().map(|s| text(&s.holder_identity)).unwrap_or_default();
-        vec![table::name(&object.metadata), holder.into(), table::age(&object.metadata, now)]
+        vec![holder.into()]
     }
 }
 

@@ -32,7 +32,7 @@ impl TypedKind for ConfigMapKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &ConfigMap, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &ConfigMap, _: Timestamp) -> Vec<Value> {
+        columns::cells(object)
     }
 }

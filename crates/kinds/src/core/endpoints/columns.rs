@@ -9,8 +9,8 @@ pub const COLUMNS: &[Column] = &[table::NAME, table::text("Endpoints", "Addresse
 /// How many are shown; the rest is counted.
 const SHOWN: usize = 3;
 
-pub fn row(object: &Endpoints, now: Timestamp) -> Vec<Value> {
-    vec![table::name(&object.metadata), addresses(object).into(), table::age(&object.metadata, now)]
+pub fn cells(object: &Endpoints) -> Vec<Value> {
+    vec![addresses(object).into()]
 }
 
 fn addresses(object: &Endpoints) -> String {

@@ -42,7 +42,7 @@ impl TypedKind for EndpointsKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &Endpoints, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &Endpoints, _: Timestamp) -> Vec<Value> {
+        columns::cells(object)
     }
 }

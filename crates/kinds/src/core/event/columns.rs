@@ -18,7 +18,7 @@ pub const COLUMNS: &[Column] = &[
     Column { priority: 1, ..table::NAME },
 ];
 
-pub fn row(object: &Event, now: Timestamp) -> Vec<Value> {
+pub fn cells(object: &Event, now: Timestamp) -> Vec<Value> {
     let micro = |time: Option<&MicroTime>| time.map_or_else(|| "<unknown>".to_owned(), |t| table::duration(now.as_micros() - t.0.as_microsecond()));
     let first = match &object.first_timestamp {
         Some(time) => table::since(Some(time), now),

@@ -43,8 +43,8 @@ impl TypedKind for EventKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &Event, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &Event, now: Timestamp) -> Vec<Value> {
+        columns::cells(object, now)
     }
 
     const SELECTABLE: &'static [&'static str] = columns::SELECTABLE;

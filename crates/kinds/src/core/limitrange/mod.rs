@@ -42,12 +42,6 @@ impl TypedKind for LimitRangeKind {
     fn prepare_update(new: &mut LimitRange, _: &LimitRange, _: &RequestContext<'_>) -> Verdict {
         validate::limits(new).into()
     }
-
-    const COLUMNS: &'static [Column] = &[table::NAME, table::CREATED_AT];
-
-    fn row(object: &LimitRange, _: Timestamp) -> Vec<Value> {
-        vec![table::name(&object.metadata), table::created_at(&object.metadata)]
-    }
 }
 
 /// A random UUID (RFC 9562, version 4) out of 64 random bits.

@@ -63,8 +63,8 @@ impl TypedKind for NamespaceKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &Namespace, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &Namespace, _: Timestamp) -> Vec<Value> {
+        columns::cells(object)
     }
 
     const SELECTABLE: &'static [&'static str] = &["status.phase"];

@@ -19,7 +19,7 @@ pub const COLUMNS: &[Column] = &[
     table::wide("Container-Runtime", "Container runtime."),
 ];
 
-pub fn row(object: &Node, now: Timestamp) -> Vec<Value> {
+pub fn cells(object: &Node) -> Vec<Value> {
     let status = object.status.clone().unwrap_or_default();
     let info = status.node_info.clone().unwrap_or_default();
     let address = |type_: &str| -> Value {
@@ -32,10 +32,8 @@ pub fn row(object: &Node, now: Timestamp) -> Vec<Value> {
         kernel = format!("{kernel} ({})", info.architecture);
     }
     vec![
-        table::name(&object.metadata),
         readiness(object).into(),
         roles(object).into(),
-        table::age(&object.metadata, now),
         info.kubelet_version.into(),
         address("InternalIP"),
         address("ExternalIP"),

@@ -79,8 +79,8 @@ impl TypedKind for NodeKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &Node, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &Node, _: Timestamp) -> Vec<Value> {
+        columns::cells(object)
     }
 
     const SELECTABLE: &'static [&'static str] = &["spec.unschedulable"];

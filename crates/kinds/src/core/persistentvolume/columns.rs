@@ -19,14 +19,13 @@ pub const COLUMNS: &[Column] = &[
     table::wide("VolumeMode", "Filesystem or Block."),
 ];
 
-pub fn row(object: &PersistentVolume, now: Timestamp) -> Vec<Value> {
+pub fn cells(object: &PersistentVolume) -> Vec<Value> {
     let spec = object.spec.clone().unwrap_or_default();
     let status = object.status.clone().unwrap_or_default();
     let claim = spec.claim_ref.as_ref().map(|c| format!("{}/{}", text(&c.namespace), text(&c.name))).unwrap_or_default();
     let phase = if object.metadata.deletion_timestamp.is_some() { "Terminating" } else { text(&status.phase) };
     let size = spec.capacity.as_ref().and_then(|c| c.get("storage")).map_or("0", |q| q.0.as_str());
     vec![
-        table::name(&object.metadata),
         size.into(),
         short_modes(items(&spec.access_modes).iter()).into(),
         text(&spec.persistent_volume_reclaim_policy).into(),
@@ -35,7 +34,6 @@ pub fn row(object: &PersistentVolume, now: Timestamp) -> Vec<Value> {
         text(&spec.storage_class_name).into(),
         spec.volume_attributes_class_name.as_deref().filter(|n| !n.is_empty()).unwrap_or("<unset>").into(),
         text(&status.reason).into(),
-        table::age(&object.metadata, now),
         spec.volume_mode.as_deref().unwrap_or("<unset>").into(),
     ]
 }

@@ -74,7 +74,7 @@ impl TypedKind for PersistentVolumeKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &PersistentVolume, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &PersistentVolume, _: Timestamp) -> Vec<Value> {
+        columns::cells(object)
     }
 }

@@ -24,7 +24,7 @@ pub fn short_modes<'a>(modes: impl Iterator<Item = &'a String>) -> String {
     short.join(",")
 }
 
-pub fn row(object: &PersistentVolumeClaim, now: Timestamp) -> Vec<Value> {
+pub fn cells(object: &PersistentVolumeClaim) -> Vec<Value> {
     let spec = object.spec.clone().unwrap_or_default();
     let status = object.status.clone().unwrap_or_default();
     let phase = if object.metadata.deletion_timestamp.is_some() { "Terminating" } else { text(&status.phase) };
@@ -35,14 +35,12 @@ pub fn row(object: &PersistentVolumeClaim, now: Timestamp) -> Vec<Value> {
         capacity = status.capacity.as_ref().and_then(|c| c.get("storage")).map_or_else(|| "0".to_owned(), |q| q.0.clone());
     }
     vec![
-        table::name(&object.metadata),
         phase.into(),
         volume.into(),
         capacity.into(),
         modes.into(),
         text(&spec.storage_class_name).into(),
         spec.volume_attributes_class_name.as_deref().filter(|n| !n.is_empty()).unwrap_or("<unset>").into(),
-        table::age(&object.metadata, now),
         spec.volume_mode.as_deref().unwrap_or("<unset>").into(),
     ]
 }

@@ -70,7 +70,7 @@ impl TypedKind for PersistentVolumeClaimKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &PersistentVolumeClaim, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &PersistentVolumeClaim, _: Timestamp) -> Vec<Value> {
+        columns::cells(object)
     }
 }

@@ -23,7 +23,7 @@ pub fn is_terminal(pod: &Pod) -> bool {
     matches!(super::state::phase(pod), "Succeeded" | "Failed")
 }
 
-pub fn row(pod: &Pod, now: Timestamp) -> Vec<Value> {
+pub fn cells(pod: &Pod, now: Timestamp) -> Vec<Value> {
     let default = PodStatus::default();
     let status = pod.status.as_ref().unwrap_or(&default);
     let summary = Summary::of(pod, status);
@@ -33,11 +33,9 @@ pub fn row(pod: &Pod, now: Timestamp) -> Vec<Value> {
         _ => summary.restarts.to_string(),
     };
     vec![
-        table::name(&pod.metadata),
         format!("{}/{}", summary.ready, summary.containers).into(),
         summary.reason.into(),
         restarts.into(),
-        table::age(&pod.metadata, now),
         table::or_none(items(&status.pod_ips).first().map(|ip| ip.ip.as_str()).unwrap_or_default()),
         table::or_none(spec.map(|s| text(&s.node_name)).unwrap_or_default()),
         table::or_none(text(&status.nominated_node_name)),

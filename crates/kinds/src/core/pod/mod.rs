@@ -111,8 +111,8 @@ impl TypedKind for PodKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &Pod, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &Pod, now: Timestamp) -> Vec<Value> {
+        columns::cells(object, now)
     }
 
     const SELECTABLE: &'static [&'static str] = columns::SELECTABLE;

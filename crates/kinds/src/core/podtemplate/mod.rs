@@ -39,10 +39,10 @@ impl TypedKind for PodTemplateKind {
         table::text("Pod Labels", "Labels of the pods."),
     ];
 
-    fn row(object: &PodTemplate, _: Timestamp) -> Vec<Value> {
+    fn cells(object: &PodTemplate, _: Timestamp) -> Vec<Value> {
         let (containers, images) = workload::containers_and_images(object.template.as_ref());
         let labels = object.template.as_ref().and_then(|t| t.metadata.as_ref()).and_then(|m| m.labels.as_ref());
-        vec![table::name(&object.metadata), containers, images, table::pairs(labels)]
+        vec![containers, images, table::pairs(labels)]
     }
 }
 

@@ -69,8 +69,8 @@ impl TypedKind for ReplicationControllerKind {
 
     const COLUMNS: &'static [Column] = crate::apps::replicaset::columns::COLUMNS;
 
-    fn row(object: &ReplicationController, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &ReplicationController, _: Timestamp) -> Vec<Value> {
+        columns::cells(object)
     }
 
     const SELECTABLE: &'static [&'static str] = &["status.replicas"];

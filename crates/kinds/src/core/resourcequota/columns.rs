@@ -11,7 +11,7 @@ pub const COLUMNS: &[Column] = &[
     table::AGE,
 ];
 
-pub fn row(object: &ResourceQuota, now: Timestamp) -> Vec<Value> {
+pub fn cells(object: &ResourceQuota) -> Vec<Value> {
     let status = object.status.clone().unwrap_or_default();
     let used = status.used.unwrap_or_default();
     let (mut requests, mut limits) = (Vec::new(), Vec::new());
@@ -19,5 +19,5 @@ pub fn row(object: &ResourceQuota, now: Timestamp) -> Vec<Value> {
         let entry = format!("{name}: {}/{}", used.get(name).map_or("0", |u| u.0.as_str()), hard.0);
         if name.starts_with("limits") { limits.push(entry) } else { requests.push(entry) }
     }
-    vec![table::name(&object.metadata), requests.join(", ").into(), limits.join(", ").into(), table::age(&object.metadata, now)]
+    vec![requests.join(", ").into(), limits.join(", ").into()]
 }

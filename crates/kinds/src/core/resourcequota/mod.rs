@@ -40,7 +40,7 @@ impl TypedKind for ResourceQuotaKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &ResourceQuota, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &ResourceQuota, _: Timestamp) -> Vec<Value> {
+        columns::cells(object)
     }
 }

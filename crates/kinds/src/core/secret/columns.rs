@@ -6,7 +6,7 @@ use crate::prelude::*;
 
 pub const COLUMNS: &[Column] = &[table::NAME, table::text("Type", "Type of the Secret."), table::text("Data", "Number of keys."), table::AGE];
 
-pub fn row(object: &Secret, now: Timestamp) -> Vec<Value> {
+pub fn cells(object: &Secret) -> Vec<Value> {
     let keys = object.data.as_ref().map_or(0, |d| d.len());
-    vec![table::name(&object.metadata), text(&object.type_).into(), keys.into(), table::age(&object.metadata, now)]
+    vec![text(&object.type_).into(), keys.into()]
 }

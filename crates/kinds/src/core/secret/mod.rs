@@ -52,8 +52,8 @@ impl TypedKind for SecretKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &Secret, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &Secret, _: Timestamp) -> Vec<Value> {
+        columns::cells(object)
     }
 
     const SELECTABLE: &'static [&'static str] = &["type"];

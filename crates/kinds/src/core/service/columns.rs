@@ -14,16 +14,14 @@ pub const COLUMNS: &[Column] = &[
     table::wide("Selector", "Label selector for the pods."),
 ];
 
-pub fn row(object: &Service, now: Timestamp) -> Vec<Value> {
+pub fn cells(object: &Service) -> Vec<Value> {
     let spec = object.spec.clone().unwrap_or_default();
     let ports: Vec<String> = items(&spec.ports).iter().map(port).collect();
     vec![
-        table::name(&object.metadata),
         text(&spec.type_).into(),
         table::or_none(items(&spec.cluster_ips).first().map_or("", String::as_str)),
         external(object).into(),
         table::or_none(&ports.join(",")),
-        table::age(&object.metadata, now),
         table::pairs(spec.selector.as_ref()),
     ]
 }

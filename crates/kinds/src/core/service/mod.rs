@@ -124,8 +124,8 @@ impl TypedKind for ServiceKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &Service, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &Service, _: Timestamp) -> Vec<Value> {
+        columns::cells(object)
     }
 
     const SELECTABLE: &'static [&'static str] = &["spec.clusterIP", "spec.type"];

@@ -43,10 +43,6 @@ impl TypedKind for ServiceAccountKind {
     }
 
     const COLUMNS: &'static [Column] = &[table::NAME, table::AGE];
-
-    fn row(object: &ServiceAccount, now: Timestamp) -> Vec<Value> {
-        vec![table::name(&object.metadata), table::age(&object.metadata, now)]
-    }
 }
 
 /// Secrets are always of the account's own namespace, so of a reference only the name counts.

@@ -53,8 +53,8 @@ impl TypedKind for EndpointSliceKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &EndpointSlice, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &EndpointSlice, _: Timestamp) -> Vec<Value> {
+        columns::cells(object)
     }
 }
 

@@ -182,7 +182,7 @@ impl TypedKind for AccountSettingsKind {
         table::AGE,
     ];
 
-    fn row(object: &AccountSettings, now: Timestamp) -> Vec<Value> {
-        vec![object.name().into(), object.spec.providers.len().into(), object.spec.members.len().into(), table::age(&object.metadata, now)]
+    fn cells(object: &AccountSettings, _: Timestamp) -> Vec<Value> {
+        vec![object.spec.providers.len().into(), object.spec.members.len().into()]
     }
 }

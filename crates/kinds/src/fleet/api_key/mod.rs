@@ -157,9 +157,9 @@ impl TypedKind for ApiKeyKind {
     const COLUMNS: &'static [Column] =
         &[table::NAME, table::text("Tenant", "Tenant that owns the key."), table::text("Description", "Description of the key."), table::AGE];
 
-    fn row(object: &ApiKey, now: Timestamp) -> Vec<Value> {
+    fn cells(object: &ApiKey, _: Timestamp) -> Vec<Value> {
         let spec = &object.spec;
-        vec![object.name().into(), spec.tenant.as_str().into(), spec.description.as_str().into(), table::age(&object.metadata, now)]
+        vec![spec.tenant.as_str().into(), spec.description.as_str().into()]
     }
 
     const SELECTABLE: &'static [&'static str] = &["spec.user"];

@@ -63,8 +63,8 @@ impl TypedKind for AuditPolicyKind {
 
     const COLUMNS: &'static [Column] = &[table::NAME, table::boolean("Strict", "Whether requests that cannot be recorded are refused."), table::AGE];
 
-    fn row(object: &AuditPolicy, now: Timestamp) -> Vec<Value> {
-        vec![object.name().into(), object.spec.strict.into(), table::age(&object.metadata, now)]
+    fn cells(object: &AuditPolicy, _: Timestamp) -> Vec<Value> {
+        vec![object.spec.strict.into()]
     }
 }
 

@@ -311,13 +311,12 @@ impl TypedKind for ClusterKind {
         table::AGE,
     ];
 
-    fn row(object: &Cluster, now: Timestamp) -> Vec<Value> {
+    fn cells(object: &Cluster, _: Timestamp) -> Vec<Value> {
         let status = object.status.clone().unwrap_or_default();
         let ready = conditions::find(&status.conditions, READY);
         let serving = status.members.iter().filter(|m| m.ready).count();
         let hosts: Vec<&str> = object.spec.members.iter().map(|m| m.host.as_str()).collect();
         vec![
-            object.name().into(),
             status.cluster_id.as_str().into(),
             object.spec.version.as_str().into(),
             format!("{serving}/{}", object.spec.replicas).into(),
@@ -326,7 +325,6 @@ impl TypedKind for ClusterKind {
             state(object, &status).into(),
             table::or_none(&status.endpoint),
             table::or_none(&hosts.join(",")),
-            table::age(&object.metadata, now),
         ]
     }
 }

@@ -286,7 +286,7 @@ impl TypedKind for ControlPlaneReplicaKind {
         table::AGE,
     ];
 
-    fn row(object: &ControlPlaneReplica, now: Timestamp) -> Vec<Value> {
+    fn cells(object: &ControlPlaneReplica, _: Timestamp) -> Vec<Value> {
         let status = object.status.clone().unwrap_or_default();
         let ready = conditions::find(&status.conditions, READY);
         let spec = &object.spec;
@@ -294,13 +294,11 @@ impl TypedKind for ControlPlaneReplicaKind {
         let is_healthy = ready.is_none_or(|c| [conditions::reason::SERVING, conditions::reason::STARTING].contains(&c.reason.as_str()));
         let suspended = (spec.suspended && !spec.moving).then_some(conditions::reason::SUSPENDED);
         vec![
-            object.name().into(),
             format!("{}/{}", spec.cluster_ref.namespace, spec.cluster_ref.name).into(),
             spec.host.as_str().into(),
             suspended.unwrap_or(status.role.as_str()).into(),
             suspended.filter(|_| is_healthy).or(ready.map(|c| c.status.as_str())).unwrap_or("Unknown").into(),
             status.revision.into(),
-            table::age(&object.metadata, now),
         ]
     }
 

@@ -219,8 +219,8 @@ impl TypedKind for DestinationsKind {
 
     const COLUMNS: &'static [Column] = &[table::NAME, table::integer("Destinations", "Number of destinations that are not removed."), table::AGE];
 
-    fn row(all: &Destinations, now: Timestamp) -> Vec<Value> {
-        vec![all.name().into(), all.spec.live().count().into(), table::age(&all.metadata, now)]
+    fn cells(all: &Destinations, _: Timestamp) -> Vec<Value> {
+        vec![all.spec.live().count().into()]
     }
 }
 

@@ -148,7 +148,7 @@ impl TypedKind for HostKind {
         table::AGE,
     ];
 
-    fn row(object: &Host, now: Timestamp) -> Vec<Value> {
+    fn cells(object: &Host, _: Timestamp) -> Vec<Value> {
         let status = object.status.clone().unwrap_or_default();
         let ready = conditions::find(&status.conditions, READY);
         let mut state = ready.map_or("NeverSeen", |c| c.reason.as_str()).to_owned();
@@ -158,7 +158,6 @@ impl TypedKind for HostKind {
             state.push_str(",SchedulingDisabled");
         }
         vec![
-            object.name().into(),
             object.zone().into(),
             ready.map_or("Unknown", |c| c.status.as_str()).into(),
             state.into(),
@@ -166,7 +165,6 @@ impl TypedKind for HostKind {
             status.leaders.into(),
             object.spec.addresses.clients.as_str().into(),
             object.spec.addresses.peers.as_str().into(),
-            table::age(&object.metadata, now),
         ]
     }
 }

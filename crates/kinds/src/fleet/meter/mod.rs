@@ -183,7 +183,7 @@ impl TypedKind for MeterKind {
 
     const COLUMNS: &'static [Column] = &[table::NAME, table::integer("Clusters", "Number of rows."), table::AGE];
 
-    fn row(meter: &Meter, now: Timestamp) -> Vec<Value> {
-        vec![meter.name().into(), meter.spec.rows.len().into(), table::age(&meter.metadata, now)]
+    fn cells(meter: &Meter, _: Timestamp) -> Vec<Value> {
+        vec![meter.spec.rows.len().into()]
     }
 }

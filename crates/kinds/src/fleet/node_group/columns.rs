@@ -20,11 +20,10 @@ pub(super) const COLUMNS: &[Column] = &[
     table::AGE,
 ];
 
-pub(super) fn row(group: &NodeGroup, now: Timestamp) -> Vec<Value> {
+pub(super) fn cells(group: &NodeGroup) -> Vec<Value> {
     let status = group.status.clone().unwrap_or_default();
     let spec = &group.spec;
     vec![
-        group.name().into(),
         spec.cluster_ref.as_str().into(),
         spec.provider.as_str().into(),
         format!("{}/{}", status.ready, spec.wanted()).into(),
@@ -32,7 +31,6 @@ pub(super) fn row(group: &NodeGroup, now: Timestamp) -> Vec<Value> {
         reason(group, &status).into(),
         format!("{}-{}", spec.min, spec.ceiling()).into(),
         table::some_of(&spec.instance_types, 3).into(),
-        table::age(&group.metadata, now),
     ]
 }
 

@@ -342,8 +342,8 @@ impl TypedKind for NodeGroupKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &NodeGroup, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &NodeGroup, _: Timestamp) -> Vec<Value> {
+        columns::cells(object)
     }
 
     const SELECTABLE: &'static [&'static str] = &["spec.clusterRef", "spec.provider"];

@@ -71,8 +71,8 @@ impl TypedKind for NotificationKind {
     const COLUMNS: &'static [Column] =
         &[table::NAME, table::boolean("Firing", "Whether the problem lasts."), table::text("Message", "What the tenant was told."), table::AGE];
 
-    fn row(notification: &Notification, now: Timestamp) -> Vec<Value> {
+    fn cells(notification: &Notification, _: Timestamp) -> Vec<Value> {
         let spec = &notification.spec;
-        vec![notification.name().into(), spec.firing.into(), spec.message.as_str().into(), table::age(&notification.metadata, now)]
+        vec![spec.firing.into(), spec.message.as_str().into()]
     }
 }

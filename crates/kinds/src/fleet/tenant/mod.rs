@@ -103,15 +103,13 @@ impl TypedKind for TenantKind {
         table::AGE,
     ];
 
-    fn row(object: &Tenant, now: Timestamp) -> Vec<Value> {
+    fn cells(object: &Tenant, _: Timestamp) -> Vec<Value> {
         let clusters = object.status.as_ref().map_or(0, |s| s.clusters);
         vec![
-            object.name().into(),
             object.spec.display_name.as_str().into(),
             format!("{clusters}/{}", object.spec.quota.clusters).into(),
             object.spec.suspended.into(),
             object.spec.email.as_str().into(),
-            table::age(&object.metadata, now),
         ]
     }
 }

@@ -63,16 +63,14 @@ impl TypedKind for FlowSchemaKind {
         table::text("MissingPL", "Whether the level does not exist."),
     ];
 
-    fn row(object: &FlowSchema, now: Timestamp) -> Vec<Value> {
+    fn cells(object: &FlowSchema, _: Timestamp) -> Vec<Value> {
         let spec = object.spec.clone().unwrap_or_default();
         let conditions = object.status.as_ref().map(|s| items(&s.conditions)).unwrap_or_default();
         let dangling = conditions.iter().find(|c| c.type_.as_deref() == Some(DANGLING)).map_or("?", |c| text(&c.status));
         vec![
-            table::name(&object.metadata),
             spec.priority_level_configuration.name.into(),
             spec.matching_precedence.unwrap_or_default().into(),
             spec.distinguisher_method.map_or_else(|| "<none>".into(), |m| m.type_.into()),
-            table::age(&object.metadata, now),
             dangling.into(),
         ]
     }

@@ -75,7 +75,7 @@ impl TypedKind for PriorityLevelConfigurationKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &PriorityLevelConfiguration, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &PriorityLevelConfiguration, _: Timestamp) -> Vec<Value> {
+        columns::cells(object)
     }
 }

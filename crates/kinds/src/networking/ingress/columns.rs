@@ -17,7 +17,7 @@ pub const COLUMNS: &[Column] = &[
 /// How many hosts are shown; the rest is counted.
 const SHOWN: usize = 3;
 
-pub fn row(object: &Ingress, now: Timestamp) -> Vec<Value> {
+pub fn cells(object: &Ingress) -> Vec<Value> {
     let spec = object.spec.clone().unwrap_or_default();
     let annotated = object.metadata.annotations.as_ref().and_then(|a| a.get(CLASS_ANNOTATION));
     let class = spec.ingress_class_name.as_ref().or(annotated).map_or("<none>", String::as_str);
@@ -26,12 +26,5 @@ pub fn row(object: &Ingress, now: Timestamp) -> Vec<Value> {
     let balancer = object.status.as_ref().and_then(|s| s.load_balancer.as_ref());
     let ingress = balancer.map(|b| items(&b.ingress)).unwrap_or_default();
     let addresses: Vec<&str> = ingress.iter().map(|i| if text(&i.ip).is_empty() { text(&i.hostname) } else { text(&i.ip) }).collect();
-    vec![
-        table::name(&object.metadata),
-        class.into(),
-        hosts.into(),
-        addresses.join(",").into(),
-        if items(&spec.tls).is_empty() { "80" } else { "80, 443" }.into(),
-        table::age(&object.metadata, now),
-    ]
+    vec![class.into(), hosts.into(), addresses.join(",").into(), if items(&spec.tls).is_empty() { "80" } else { "80, 443" }.into()]
 }

@@ -57,7 +57,7 @@ impl TypedKind for IngressKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &Ingress, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &Ingress, _: Timestamp) -> Vec<Value> {
+        columns::cells(object)
     }
 }

@@ -46,7 +46,7 @@ impl TypedKind for IngressClassKind {
         table::AGE,
     ];
 
-    fn row(object: &IngressClass, now: Timestamp) -> Vec<Value> {
+    fn cells(object: &IngressClass, _: Timestamp) -> Vec<Value> {
         let spec = object.spec.clone().unwrap_or_default();
         let parameters = spec.parameters.map_or_else(
             || "<none>".to_owned(),
@@ -55,7 +55,7 @@ impl TypedKind for IngressClassKind {
                 group => format!("{}.{group}/{}", p.kind, p.name),
             },
         );
-        vec![table::name(&object.metadata), text(&spec.controller).into(), parameters.into(), table::age(&object.metadata, now)]
+        vec![text(&spec.controller).into(), parameters.into()]
     }
 }
 

@@ -53,8 +53,8 @@ impl TypedKind for NetworkPolicyKind {
 
     const COLUMNS: &'static [Column] = &[table::NAME, table::text("Pod-Selector", "Pods that the policy applies to."), table::AGE];
 
-    fn row(object: &NetworkPolicy, now: Timestamp) -> Vec<Value> {
+    fn cells(object: &NetworkPolicy, _: Timestamp) -> Vec<Value> {
         let selector = object.spec.as_ref().and_then(|s| s.pod_selector.clone()).unwrap_or_default();
-        vec![table::name(&object.metadata), workload::selector_cell(Some(&selector)), table::age(&object.metadata, now)]
+        vec![workload::selector_cell(Some(&selector))]
     }
 }

@@ -55,7 +55,7 @@ impl TypedKind for ServiceCIDRKind {
 
     const COLUMNS: &'static [Column] = &[table::NAME, table::text("CIDRs", "The ranges."), table::AGE];
 
-    fn row(object: &ServiceCIDR, now: Timestamp) -> Vec<Value> {
-        vec![table::name(&object.metadata), validate::ranges(object).join(",").into(), table::age(&object.metadata, now)]
+    fn cells(object: &ServiceCIDR, _: Timestamp) -> Vec<Value> {
+        vec![validate::ranges(object).join(",").into()]
     }
 }

@@ -41,8 +41,8 @@ impl TypedKind for RuntimeClassKind {
 
     const COLUMNS: &'static [Column] = &[table::NAME, table::text("Handler", ""), table::AGE];
 
-    fn row(object: &RuntimeClass, now: Timestamp) -> Vec<Value> {
-        vec![table::name(&object.metadata), object.handler.as_str().into(), table::age(&object.metadata, now)]
+    fn cells(object: &RuntimeClass, _: Timestamp) -> Vec<Value> {
+        vec![object.handler.as_str().into()]
     }
 }
 

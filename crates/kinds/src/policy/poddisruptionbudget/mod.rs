@@ -45,17 +45,11 @@ impl TypedKind for PodDisruptionBudgetKind {
         table::AGE,
     ];
 
-    fn row(object: &PodDisruptionBudget, now: Timestamp) -> Vec<Value> {
+    fn cells(object: &PodDisruptionBudget, _: Timestamp) -> Vec<Value> {
         let spec = object.spec.clone().unwrap_or_default();
         let shown = |value: &Option<_>| -> Value { value.as_ref().map_or_else(|| "N/A".into(), |v| validation::int_or_string(v).to_string().into()) };
         let allowed = object.status.as_ref().and_then(|s| s.disruptions_allowed).unwrap_or_default();
-        vec![
-            table::name(&object.metadata),
-            shown(&spec.min_available),
-            shown(&spec.max_unavailable),
-            allowed.into(),
-            table::age(&object.metadata, now),
-        ]
+        vec![shown(&spec.min_available), shown(&spec.max_unavailable), allowed.into()]
     }
 }
 

@@ -31,12 +31,6 @@ impl TypedKind for ClusterRoleKind {
     fn prepare_update(new: &mut ClusterRole, _: &ClusterRole, _: &RequestContext<'_>) -> Verdict {
         validate(new).into()
     }
-
-    const COLUMNS: &'static [Column] = &[table::NAME, table::CREATED_AT];
-
-    fn row(object: &ClusterRole, _: Timestamp) -> Vec<Value> {
-        vec![table::name(&object.metadata), table::created_at(&object.metadata)]
-    }
 }
 
 fn validate(object: &ClusterRole) -> ErrorList {

@@ -40,9 +40,8 @@ impl TypedKind for ClusterRoleBindingKind {
 
     const COLUMNS: &'static [Column] = subjects::COLUMNS;
 
-    fn row(object: &ClusterRoleBinding, now: Timestamp) -> Vec<Value> {
-        let (name, age) = (table::name(&object.metadata), table::age(&object.metadata, now));
-        subjects::cells(name, age, &object.role_ref, &object.subjects)
+    fn cells(object: &ClusterRoleBinding, _: Timestamp) -> Vec<Value> {
+        subjects::cells(&object.role_ref, &object.subjects)
     }
 }
 

@@ -23,12 +23,6 @@ impl TypedKind for RoleKind {
     fn prepare_update(new: &mut Role, _: &Role, _: &RequestContext<'_>) -> Verdict {
         validate(new).into()
     }
-
-    const COLUMNS: &'static [Column] = &[table::NAME, table::CREATED_AT];
-
-    fn row(object: &Role, _: Timestamp) -> Vec<Value> {
-        vec![table::name(&object.metadata), table::created_at(&object.metadata)]
-    }
 }
 
 fn validate(object: &Role) -> ErrorList {

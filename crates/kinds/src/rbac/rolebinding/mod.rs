@@ -35,9 +35,8 @@ impl TypedKind for RoleBindingKind {
 
     const COLUMNS: &'static [Column] = subjects::COLUMNS;
 
-    fn row(object: &RoleBinding, now: Timestamp) -> Vec<Value> {
-        let (name, age) = (table::name(&object.metadata), table::age(&object.metadata, now));
-        subjects::cells(name, age, &object.role_ref, &object.subjects)
+    fn cells(object: &RoleBinding, _: Timestamp) -> Vec<Value> {
+        subjects::cells(&object.role_ref, &object.subjects)
     }
 }
 

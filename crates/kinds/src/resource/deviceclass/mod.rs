@@ -28,10 +28,6 @@ impl TypedKind for DeviceClassKind {
     }
 
     const COLUMNS: &'static [Column] = &[table::NAME, table::AGE];
-
-    fn row(object: &DeviceClass, now: Timestamp) -> Vec<Value> {
-        vec![table::name(&object.metadata), table::age(&object.metadata, now)]
-    }
 }
 
 fn validate(object: &DeviceClass) -> ErrorList {

@@ -61,11 +61,11 @@ impl TypedKind for DeviceTaintRuleKind {
         table::AGE,
     ];
 
-    fn row(rule: &DeviceTaintRule, now: Timestamp) -> Vec<Value> {
+    fn cells(rule: &DeviceTaintRule, now: Timestamp) -> Vec<Value> {
         let taint = &rule.spec.taint;
         let added = taint.time_added.as_ref().map(|added| table::since(Some(added), now)).unwrap_or_default();
         let (key, value, effect) = (taint.key.as_str(), text(&taint.value), taint.effect.as_str());
-        vec![table::name(&rule.metadata), key.into(), value.into(), effect.into(), added.into(), table::age(&rule.metadata, now)]
+        vec![key.into(), value.into(), effect.into(), added.into()]
     }
 }
 

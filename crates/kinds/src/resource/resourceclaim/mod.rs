@@ -63,8 +63,8 @@ impl TypedKind for ResourceClaimKind {
 
     const COLUMNS: &'static [Column] = &[table::NAME, table::text("State", "Allocation and reservation state."), table::AGE];
 
-    fn row(object: &ResourceClaim, now: Timestamp) -> Vec<Value> {
-        vec![table::name(&object.metadata), state(object).into(), table::age(&object.metadata, now)]
+    fn cells(object: &ResourceClaim, _: Timestamp) -> Vec<Value> {
+        vec![state(object).into()]
     }
 }
 

@@ -42,10 +42,6 @@ impl TypedKind for ResourceClaimTemplateKind {
     }
 
     const COLUMNS: &'static [Column] = &[table::NAME, table::AGE];
-
-    fn row(object: &ResourceClaimTemplate, now: Timestamp) -> Vec<Value> {
-        vec![table::name(&object.metadata), table::age(&object.metadata, now)]
-    }
 }
 
 fn validate(object: &ResourceClaimTemplate, minor: Minor) -> ErrorList {

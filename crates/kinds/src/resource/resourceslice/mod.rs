@@ -36,10 +36,10 @@ impl TypedKind for ResourceSliceKind {
         table::AGE,
     ];
 
-    fn row(object: &ResourceSlice, now: Timestamp) -> Vec<Value> {
+    fn cells(object: &ResourceSlice, _: Timestamp) -> Vec<Value> {
         let spec = &object.spec;
         let (node, driver, pool) = (text(&spec.node_name), spec.driver.as_str(), spec.pool.name.as_str());
-        vec![table::name(&object.metadata), node.into(), driver.into(), pool.into(), table::age(&object.metadata, now)]
+        vec![node.into(), driver.into(), pool.into()]
     }
 
     const SELECTABLE: &'static [&'static str] = &["spec.nodeName", "spec.driver"];

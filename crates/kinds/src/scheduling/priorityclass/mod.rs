@@ -55,14 +55,8 @@ impl TypedKind for PriorityClassKind {
         table::text("PreemptionPolicy", "Preemption policy."),
     ];
 
-    fn row(object: &PriorityClass, now: Timestamp) -> Vec<Value> {
-        vec![
-            table::name(&object.metadata),
-            object.value.unwrap_or_default().into(),
-            object.global_default.unwrap_or_default().into(),
-            table::age(&object.metadata, now),
-            text(&object.preemption_policy).into(),
-        ]
+    fn cells(object: &PriorityClass, _: Timestamp) -> Vec<Value> {
+        vec![object.value.unwrap_or_default().into(), object.global_default.unwrap_or_default().into(), text(&object.preemption_policy).into()]
     }
 }
 

@@ -15,18 +15,16 @@ pub const COLUMNS: &[Column] = &[
     table::AGE,
 ];
 
-pub fn row(object: &CSIDriver, now: Timestamp) -> Vec<Value> {
+pub fn cells(object: &CSIDriver) -> Vec<Value> {
     let spec = &object.spec;
     let modes = items(&spec.volume_lifecycle_modes).join(",");
     let audiences = spec.token_requests.as_ref().map(|list| list.iter().map(|r| r.audience.as_str()).collect::<Vec<_>>().join(","));
     vec![
-        table::name(&object.metadata),
         spec.attach_required.unwrap_or(true).into(),
         spec.pod_info_on_mount.unwrap_or_default().into(),
         spec.storage_capacity.unwrap_or_default().into(),
         audiences.unwrap_or_else(|| "<unset>".to_owned()).into(),
         spec.requires_republish.unwrap_or_default().into(),
         if modes.is_empty() { "<none>".into() } else { modes.into() },
-        table::age(&object.metadata, now),
     ]
 }

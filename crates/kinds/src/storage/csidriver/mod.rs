@@ -53,7 +53,7 @@ impl TypedKind for CSIDriverKind {
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
-    fn row(object: &CSIDriver, now: Timestamp) -> Vec<Value> {
-        columns::row(object, now)
+    fn cells(object: &CSIDriver, _: Timestamp) -> Vec<Value> {
+        columns::cells(object)
     }
 }

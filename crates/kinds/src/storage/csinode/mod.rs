@@ -24,7 +24,7 @@ impl TypedKind for CSINodeKind {
 
     const COLUMNS: &'static [Column] = &[table::NAME, table::integer("Drivers", "Number of CSI drivers on the node."), table::AGE];
 
-    fn row(object: &CSINode, now: Timestamp) -> Vec<Value> {
-        vec![table::name(&object.metadata), object.spec.drivers.len().into(), table::age(&object.metadata, now)]
+    fn cells(object: &CSINode, _: Timestamp) -> Vec<Value> {
+        vec![object.spec.drivers.len().into()]
     }
 }

@@ -33,8 +33,4 @@ impl TypedKind for CSIStorageCapacityKind {
 
     // Upstream has a printer for it and does not use it.
     const COLUMNS: &'static [Column] = &[table::NAME, table::CREATED_AT];
-
-    fn row(object: &CSIStorageCapacity, _: Timestamp) -> Vec<Value> {
-        vec![table::name(&object.metadata), table::created_at(&object.metadata)]
-    }
 }

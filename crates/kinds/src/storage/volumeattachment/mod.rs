@@ -53,14 +53,12 @@ impl TypedKind for VolumeAttachmentKind {
         table::AGE,
     ];
 
-    fn row(object: &VolumeAttachment, now: Timestamp) -> Vec<Value> {
+    fn cells(object: &VolumeAttachment, _: Timestamp) -> Vec<Value> {
         vec![
-            table::name(&object.metadata),
             object.spec.attacher.as_str().into(),
             text(&object.spec.source.persistent_volume_name).into(),
             object.spec.node_name.as_str().into(),
             object.status.as_ref().is_some_and(|s| s.attached).into(),
-            table::age(&object.metadata, now),
         ]
     }
 }

@@ -35,8 +35,8 @@ impl TypedKind for VolumeAttributesClassKind {
 
     const COLUMNS: &'static [Column] = &[table::NAME, table::text("DriverName", "Name of the CSI driver."), table::AGE];
 
-    fn row(object: &VolumeAttributesClass, now: Timestamp) -> Vec<Value> {
-        vec![table::name(&object.metadata), object.driver_name.as_str().into(), table::age(&object.metadata, now)]
+    fn cells(object: &VolumeAttributesClass, _: Timestamp) -> Vec<Value> {
+        vec![object.driver_name.as_str().into()]
     }
 }
 

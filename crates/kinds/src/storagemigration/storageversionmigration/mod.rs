@@ -50,7 +50,7 @@ impl TypedKind for StorageVersionMigrationKind {
         table::text("Status", "Running, Succeeded, Failed or Unknown."),
     ];
 
-    fn row(migration: &StorageVersionMigration, _: Timestamp) -> Vec<Value> {
+    fn cells(migration: &StorageVersionMigration, _: Timestamp) -> Vec<Value> {
         let mut holding = migration.conditions().iter().filter(|condition| condition.status == "True").map(|condition| condition.type_.as_str());
         let status = holding.rfind(|kind| [RUNNING, SUCCEEDED, FAILED].contains(kind)).unwrap_or("Unknown");
         vec![table::name(&migration.metadata), migration.spec.resource.to_string().into(), status.into()]
