@@ -319,7 +319,10 @@ pub trait TypedKind: Send + Sync + 'static {
 
     fn prepare_create(object: &mut Self::Object, cx: &RequestContext<'_>) -> Verdict;
 
-    fn prepare_update(new: &mut Self::Object, old: &Self::Object, cx: &RequestContext<'_>) -> Verdict;
+    /// By default, the rules of a create: for a kind that has no status and no immutable field.
+    fn prepare_update(new: &mut Self::Object, _old: &Self::Object, cx: &RequestContext<'_>) -> Verdict {
+        Self::prepare_create(new, cx)
+    }
 
     /// See [`Kind::with_hidden_fields`].
     fn with_hidden_fields(object: &Value) -> Option<Value> {

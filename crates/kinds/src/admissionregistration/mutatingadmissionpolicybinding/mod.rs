@@ -28,10 +28,6 @@ impl TypedKind for MutatingAdmissionPolicyBindingKind {
         validate(object).into()
     }
 
-    fn prepare_update(new: &mut MutatingAdmissionPolicyBinding, _: &MutatingAdmissionPolicyBinding, _: &RequestContext<'_>) -> Verdict {
-        validate(new).into()
-    }
-
     const COLUMNS: &'static [Column] = binding::COLUMNS;
 
     fn cells(object: &MutatingAdmissionPolicyBinding, _: Timestamp) -> Vec<Value> {

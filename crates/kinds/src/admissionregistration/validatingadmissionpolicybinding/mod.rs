@@ -29,10 +29,6 @@ impl TypedKind for ValidatingAdmissionPolicyBindingKind {
         validate(object).into()
     }
 
-    fn prepare_update(new: &mut ValidatingAdmissionPolicyBinding, _: &ValidatingAdmissionPolicyBinding, _: &RequestContext<'_>) -> Verdict {
-        validate(new).into()
-    }
-
     const COLUMNS: &'static [Column] = binding::COLUMNS;
 
     fn cells(object: &ValidatingAdmissionPolicyBinding, _: Timestamp) -> Vec<Value> {

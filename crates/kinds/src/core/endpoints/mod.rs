@@ -36,10 +36,6 @@ impl TypedKind for EndpointsKind {
         validate::endpoints(object).into()
     }
 
-    fn prepare_update(new: &mut Endpoints, _: &Endpoints, _: &RequestContext<'_>) -> Verdict {
-        validate::endpoints(new).into()
-    }
-
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
     fn cells(object: &Endpoints, _: Timestamp) -> Vec<Value> {

@@ -28,10 +28,6 @@ impl TypedKind for PodTemplateKind {
         validate(object).into()
     }
 
-    fn prepare_update(new: &mut PodTemplate, _: &PodTemplate, _: &RequestContext<'_>) -> Verdict {
-        validate(new).into()
-    }
-
     const COLUMNS: &'static [Column] = &[
         table::NAME,
         table::text("Containers", "Names of the containers."),

@@ -37,11 +37,6 @@ impl TypedKind for ServiceAccountKind {
         Verdict::default()
     }
 
-    fn prepare_update(new: &mut ServiceAccount, _: &ServiceAccount, _: &RequestContext<'_>) -> Verdict {
-        keep_names_only(new);
-        Verdict::default()
-    }
-
     const COLUMNS: &'static [Column] = &[table::NAME, table::AGE];
 }
 

@@ -47,10 +47,6 @@ impl TypedKind for NetworkPolicyKind {
         validate::policy(object).into()
     }
 
-    fn prepare_update(new: &mut NetworkPolicy, _: &NetworkPolicy, _: &RequestContext<'_>) -> Verdict {
-        validate::policy(new).into()
-    }
-
     const COLUMNS: &'static [Column] = &[table::NAME, table::text("Pod-Selector", "Pods that the policy applies to."), table::AGE];
 
     fn cells(object: &NetworkPolicy, _: Timestamp) -> Vec<Value> {

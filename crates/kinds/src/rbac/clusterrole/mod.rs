@@ -27,10 +27,6 @@ impl TypedKind for ClusterRoleKind {
     fn prepare_create(object: &mut ClusterRole, _: &RequestContext<'_>) -> Verdict {
         validate(object).into()
     }
-
-    fn prepare_update(new: &mut ClusterRole, _: &ClusterRole, _: &RequestContext<'_>) -> Verdict {
-        validate(new).into()
-    }
 }
 
 fn validate(object: &ClusterRole) -> ErrorList {

@@ -19,10 +19,6 @@ impl TypedKind for RoleKind {
     fn prepare_create(object: &mut Role, _: &RequestContext<'_>) -> Verdict {
         validate(object).into()
     }
-
-    fn prepare_update(new: &mut Role, _: &Role, _: &RequestContext<'_>) -> Verdict {
-        validate(new).into()
-    }
 }
 
 fn validate(object: &Role) -> ErrorList {

@@ -23,10 +23,6 @@ impl TypedKind for DeviceClassKind {
         validate(object).into()
     }
 
-    fn prepare_update(new: &mut DeviceClass, _: &DeviceClass, _: &RequestContext<'_>) -> Verdict {
-        validate(new).into()
-    }
-
     const COLUMNS: &'static [Column] = &[table::NAME, table::AGE];
 }
 
