@@ -89,11 +89,6 @@ impl<'a> Value<'a> {
         Value::List(Arc::new(items))
     }
 
-    /// Go's form of a duration; `None` if it is none.
-    pub fn duration(text: &str) -> Option<Self> {
-        crate::times::parse_duration(text).map(Value::Duration)
-    }
-
     pub fn optional(value: Option<Value<'a>>) -> Self {
         Value::Optional(value.map(Arc::new))
     }

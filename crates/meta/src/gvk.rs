@@ -106,53 +106,12 @@ impl GroupVersionKind {
     pub fn new(group: impl Into<String>, version: impl Into<String>, kind: impl Into<String>) -> Self {
         Self { group: group.into(), version: version.into(), kind: kind.into() }
     }
-
-    pub fn group_version(&self) -> GroupVersion {
-        GroupVersion::new(self.group.clone(), self.version.clone())
-    }
-
-    pub fn group_kind(&self) -> GroupKind {
-        GroupKind::new(self.group.clone(), self.kind.clone())
-    }
-
-    /// The value of `apiVersion` for this kind.
-    pub fn api_version(&self) -> String {
-        self.group_version().to_string()
-    }
 }
 
 /// `apps/v1, Kind=Deployment`; the core group prints as `/v1, Kind=Pod`.
 impl fmt::Display for GroupVersionKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}/{}, Kind={}", self.group, self.version, self.kind)
-    }
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
-pub struct GroupVersionResource {
-    pub group: String,
-    pub version: String,
-    pub resource: String,
-}
-
-impl GroupVersionResource {
-    pub fn new(group: impl Into<String>, version: impl Into<String>, resource: impl Into<String>) -> Self {
-        Self { group: group.into(), version: version.into(), resource: resource.into() }
-    }
-
-    pub fn group_version(&self) -> GroupVersion {
-        GroupVersion::new(self.group.clone(), self.version.clone())
-    }
-
-    pub fn group_resource(&self) -> GroupResource {
-        GroupResource::new(self.group.clone(), self.resource.clone())
-    }
-}
-
-/// `apps/v1, Resource=deployments`; the core group prints as `/v1, Resource=pods`.
-impl fmt::Display for GroupVersionResource {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}, Resource={}", self.group, self.version, self.resource)
     }
 }
 
@@ -166,9 +125,6 @@ mod tests {
         assert_eq!(GroupResource::new("", "pods").to_string(), "pods");
         assert_eq!(GroupKind::new("apps", "Deployment").to_string(), "Deployment.apps");
         assert_eq!(GroupVersionKind::new("", "v1", "Pod").to_string(), "/v1, Kind=Pod");
-        assert_eq!(GroupVersionResource::new("apps", "v1", "deployments").to_string(), "apps/v1, Resource=deployments");
-        assert_eq!(GroupVersionKind::new("apps", "v1", "Deployment").api_version(), "apps/v1");
-        assert_eq!(GroupVersionKind::new("", "v1", "Pod").api_version(), "v1");
     }
 
     #[test]

@@ -2,8 +2,6 @@
 
 use std::fmt;
 
-use serde_json::Value;
-
 use crate::gotext::quote;
 
 /// A field that takes `3` or `"25%"` (or a port's name).
@@ -23,22 +21,6 @@ pub enum ScaleError {
 }
 
 impl IntOrString {
-    /// `None` for anything but a 32-bit number or a string.
-    pub fn from_json(value: &Value) -> Option<Self> {
-        match value {
-            Value::Number(n) => n.as_i64().and_then(|n| i32::try_from(n).ok()).map(Self::Int),
-            Value::String(s) => Some(Self::String(s.clone())),
-            _ => None,
-        }
-    }
-
-    pub fn to_json(&self) -> Value {
-        match self {
-            Self::Int(n) => Value::from(*n),
-            Self::String(s) => Value::from(s.as_str()),
-        }
-    }
-
     /// The number, or the percentage of `total`, rounded up or down.
     pub fn scaled(&self, total: i64, round_up: bool) -> Result<i64, ScaleError> {
         let text = match self {

@@ -24,7 +24,7 @@ pub mod trail;
 pub mod uri;
 pub mod validation;
 
-pub use gvk::{GroupKind, GroupResource, GroupVersion, GroupVersionKind, GroupVersionResource};
+pub use gvk::{GroupKind, GroupResource, GroupVersion, GroupVersionKind};
 pub use object::Object;
 pub use quantity::Quantity;
 pub use selector::{FieldSelector, LabelSelector};

@@ -1,7 +1,7 @@
 //! What every API object has: type, metadata and their accessors.
 //!
-//! In the generic path an object is a `Value`; [`Object`] reads it without copying. [`PartialObject`] reads the same fields out of
-//! bytes and skips the rest, for indexes and precondition checks that need no whole object.
+//! In the generic path an object is a `Value`; [`Object`] reads it without copying. [`ObjectMeta`] is the metadata alone, for
+//! indexes and precondition checks that need no whole object.
 
 use std::collections::BTreeMap;
 
@@ -161,18 +161,6 @@ impl<'a> OwnerRef<'a> {
     }
 }
 
-/// Type and metadata of an object whose other fields were skipped.
-#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
-pub struct PartialObject {
-    #[serde(deserialize_with = "null_as_default")]
-    pub api_version: String,
-    #[serde(deserialize_with = "null_as_default")]
-    pub kind: String,
-    #[serde(deserialize_with = "null_as_default")]
-    pub metadata: ObjectMeta,
-}
-
 /// The metadata that generic code needs. `managedFields` are skipped: they are large and of use to apply only.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
@@ -214,12 +202,6 @@ pub struct OwnerReference {
     pub controller: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub block_owner_deletion: Option<bool>,
-}
-
-impl PartialObject {
-    pub fn from_slice(json: &[u8]) -> Result<Self, serde_json::Error> {
-        serde_json::from_slice(json)
-    }
 }
 
 /// For `deserialize_with`: reads JSON `null` as the empty value, as Go does.
@@ -289,11 +271,10 @@ mod tests {
     }
 
     #[test]
-    fn partial_objects_skip_the_rest() {
-        let json = br#"{"kind":"Pod","metadata":{"name":"a","labels":null,"managedFields":[{"x":1}],"uid":"u"},"spec":{"big":[1,2,3]}}"#;
-        let partial = PartialObject::from_slice(json).unwrap();
-        assert_eq!((partial.kind.as_str(), partial.metadata.name.as_str(), partial.metadata.uid.as_str()), ("Pod", "a", "u"));
-        assert!(partial.metadata.labels.is_empty());
+    fn metadata_skips_the_rest() {
+        let metadata: ObjectMeta = serde_json::from_str(r#"{"name":"a","labels":null,"managedFields":[{"x":1}],"uid":"u"}"#).unwrap();
+        assert_eq!((metadata.name.as_str(), metadata.uid.as_str()), ("a", "u"));
+        assert!(metadata.labels.is_empty());
     }
 
     #[test]

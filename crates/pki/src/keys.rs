@@ -93,10 +93,6 @@ impl RsaKey {
         Self::of(&RsaKeyPair::generate(KeySize::Rsa2048).map_err(|_| KeyError::Generate)?)
     }
 
-    pub fn from_pem(text: &str) -> Result<Self, KeyError> {
-        Self::of(&RsaKeyPair::from_pkcs8(&pkcs8_of(text)?).map_err(|_| KeyError::WrongKind)?)
-    }
-
     fn of(pair: &RsaKeyPair) -> Result<Self, KeyError> {
         let pkcs8: Pkcs8V1Der<'_> = pair.as_der().map_err(|_| KeyError::Generate)?;
         let spki: PublicKeyX509Der<'_> = pair.public_key().as_der().map_err(|_| KeyError::Generate)?;

@@ -16,8 +16,6 @@ use crate::types::{Name, Schema, Struct, StructRef};
 /// Every built-in type of one minor, and which kind of which group and version it is.
 pub struct Catalog {
     minor: Minor,
-    /// How many of the table's first rows it takes to cover the minor.
-    rows: usize,
     by_definition: HashMap<&'static str, u16>,
     kinds: Vec<Kind>,
     by_kind: HashMap<(&'static str, &'static str, &'static str), u16>,
@@ -73,8 +71,7 @@ impl Catalog {
     fn new(rows: &[Struct], Members { minor, structs, kinds }: Members) -> Catalog {
         let by_definition = structs.iter().map(|at| (borrowed(&rows[usize::from(*at)].definition), *at)).collect();
         let by_kind = kinds.iter().enumerate().map(|(at, k)| ((k.group, k.version, k.kind), at as u16)).collect();
-        let rows = structs.iter().max().map_or(0, |last| usize::from(*last) + 1);
-        Catalog { minor, rows, by_definition, kinds, by_kind }
+        Catalog { minor, by_definition, kinds, by_kind }
     }
 
     pub fn minor(&self) -> Minor {
@@ -116,12 +113,6 @@ impl Catalog {
 
     pub fn kinds(&self) -> &[Kind] {
         &self.kinds
-    }
-
-    /// The table up to this minor's last struct, by the index that [`StructRef::Builtin`] holds. The structs of v1.36 come first, so
-    /// only another minor's slice includes some that are not its own.
-    pub fn structs(&self) -> &[Struct] {
-        &rows()[..self.rows]
     }
 }
 
@@ -261,13 +252,13 @@ mod tests {
                 }
             }
         }
-        assert_eq!(struct_catalog().structs().len(), struct_catalog().by_definition.len());
+        assert_eq!(struct_catalog().by_definition.values().max().map(|last| usize::from(*last) + 1), Some(struct_catalog().by_definition.len()));
     }
 
     /// What the number of types and the size of the text say about the build; a jump needs a look.
     #[test]
     fn the_whole_table_loads() {
-        assert!(struct_catalog().structs().len() > 600);
+        assert!(struct_catalog().by_definition.len() > 600);
         assert!(struct_catalog().kinds().len() > 150);
         for kind in struct_catalog().kinds().iter().filter(|k| k.kind != "WatchEvent") {
             assert!(matches!(&kind.schema, Schema::Struct(s) if s.field("kind").is_some()), "{}", kind.kind);

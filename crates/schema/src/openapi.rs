@@ -223,12 +223,7 @@ impl Documents {
         })
     }
 
-    /// The hash of [`Documents::v2_with`], without making the document.
-    pub fn v2_hash_with(&self, additions: &[&Addition], protobuf: bool) -> String {
-        self.v2_hash_of(additions.iter().map(|more| more.hash()).collect(), protobuf)
-    }
-
-    /// The same from each [`Addition::hash`].
+    /// The hash of [`Documents::v2_with`] from each [`Addition::hash`], without making the document.
     pub fn v2_hash_of(&self, additions: Vec<&str>, protobuf: bool) -> String {
         let own = if protobuf { self.v2_protobuf() } else { self.v2() };
         hash::of_bytes([vec![own.hash.as_str()], additions].concat().join("+").as_bytes())

@@ -54,11 +54,6 @@ enum Pair {
 }
 
 impl VerifyingKey {
-    /// Reads `-----BEGIN PUBLIC KEY-----` (SubjectPublicKeyInfo): RSA, or ECDSA on P-256.
-    pub fn from_pem(pem: &[u8]) -> Result<Self, KeyError> {
-        Self::from_spki(&first_pem(pem)?.contents)
-    }
-
     /// Reads a SubjectPublicKeyInfo in DER.
     pub fn from_spki(der: &[u8]) -> Result<Self, KeyError> {
         let (_, spki) = SubjectPublicKeyInfo::from_der(der).map_err(|e| KeyError::Malformed(e.to_string()))?;

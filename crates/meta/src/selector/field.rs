@@ -45,16 +45,6 @@ pub struct FieldSelector {
 }
 
 impl FieldSelector {
-    pub fn everything() -> Self {
-        Self::default()
-    }
-
-    /// `field=value`, as for a watch of one object.
-    pub fn equals(field: &str, value: &str) -> Self {
-        let requirement = FieldRequirement { field: field.to_owned(), operator: FieldOperator::Equals, value: value.to_owned() };
-        Self { requirements: vec![requirement] }
-    }
-
     /// Parses `a=b,c!=d`. A backslash escapes itself, commas and equal signs in values.
     pub fn parse(text: &str) -> Result<Self, FieldSelectorError> {
         let mut terms = split_terms(text);

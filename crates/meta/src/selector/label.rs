@@ -143,10 +143,6 @@ pub(super) fn key_error(key: &str, path: &Path<'_>) -> Option<FieldError> {
 }
 
 impl LabelSelector {
-    pub fn everything() -> Self {
-        Self::default()
-    }
-
     pub fn nothing() -> Self {
         Self { requirements: Vec::new(), nothing: true }
     }

@@ -222,7 +222,7 @@ fn custom_kinds_are_added_to_the_swagger_document() {
     assert_eq!(whole["definitions"]["io.k8s.api.core.v1.Pod"], alone["definitions"]["io.k8s.api.core.v1.Pod"]);
     let bytes = base.v2_with(&[added.addition(&base)], true);
     assert!(bytes.starts_with(&base.v2_protobuf().json) && bytes.len() > base.v2_protobuf().json.len());
-    assert_ne!(base.v2_hash_with(&[added.addition(&base)], false), base.v2().hash);
+    assert_ne!(base.v2_hash_of(vec![added.addition(&base).hash()], false), base.v2().hash);
 }
 
 #[test]

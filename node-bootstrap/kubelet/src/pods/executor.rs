@@ -614,11 +614,6 @@ impl Executor {
         }
     }
 
-    /// Notes a probe's failure for whoever looks at the pod.
-    pub fn unhealthy(&self, pod: &Pod, probe: &str, why: &str) {
-        self.event(pod, EventType::Warning, "Unhealthy", format!("{probe} probe failed: {why}"));
-    }
-
     pub fn note(&self, pod: &Pod, kind: EventType, reason: &str, message: String) {
         self.event(pod, kind, reason, message);
     }

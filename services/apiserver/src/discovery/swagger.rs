@@ -102,7 +102,7 @@ mod tests {
             GzDecoder::new(get("gzip").body().as_bytes().unwrap()).read_to_end(&mut inflated).unwrap();
             assert_eq!(builtin.v2_with(&additions, protobuf), inflated);
             assert_eq!(plain.body().as_bytes().unwrap(), inflated);
-            assert_eq!(plain.headers()[ETAG], format!("\"{}\"", builtin.v2_hash_with(&additions, protobuf)));
+            assert_eq!(plain.headers()[ETAG], format!("\"{}\"", builtin.v2_hash_of(additions.iter().map(|more| more.hash()).collect(), protobuf)));
         }
     }
 }

@@ -77,11 +77,6 @@ impl AuditSink {
             self.dropped.fetch_add(1, Ordering::Relaxed);
         }
     }
-
-    /// Events lost since the last line that was written.
-    pub fn dropped(&self) -> u64 {
-        self.dropped.load(Ordering::Relaxed)
-    }
 }
 
 impl AuditLog {

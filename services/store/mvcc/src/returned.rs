@@ -10,7 +10,6 @@ use std::sync::Arc;
 
 use crate::command::{DeleteRange, Op, OpOutcome, Put, Range, Refusal, Txn, TxnOutcome};
 use crate::event::{Event, EventKind, KeyValue};
-use crate::memory::record_bytes;
 use crate::snapshot::Snapshot;
 
 impl Txn {
@@ -38,18 +37,6 @@ impl Txn {
         };
         let branch = |ops: &[Op]| ops.iter().map(stripped).collect();
         Self { compare: self.compare.clone(), success: branch(&self.success), failure: branch(&self.failure) }
-    }
-}
-
-impl TxnOutcome {
-    /// The [weight](record_bytes) of the records that it contains, which is more than their encoded size.
-    pub fn returned_bytes(&self) -> u64 {
-        let of = |response: &OpOutcome| match response {
-            OpOutcome::Range { kvs, .. } | OpOutcome::Delete { prevs: kvs, .. } => kvs.iter().map(|kv| record_bytes(kv)).sum::<u64>(),
-            OpOutcome::Put { prev } => prev.as_deref().map_or(0, record_bytes),
-            OpOutcome::Txn(nested) => nested.returned_bytes(),
-        };
-        self.responses.iter().map(of).sum()
     }
 }
 
@@ -175,7 +162,7 @@ mod tests {
         for txn in txns {
             let mut state = state();
             let bare = apply(&mut state, txn.without_returned_records());
-            assert_eq!(bare.returned_bytes(), 0);
+            assert!(!format!("{bare:?}").contains("KeyValue"), "{bare:?}");
             apply(&mut state, Txn::default().put("/b", "later").delete("/a/1"));
             assert_eq!(state.root().fill_outcome(&txn, bare), Ok(apply(&mut self::state(), txn.clone())), "{txn:?}");
         }

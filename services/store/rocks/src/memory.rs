@@ -47,11 +47,6 @@ impl MemoryDisk {
         platter.failing = false;
     }
 
-    /// Batches that a crash could lose now.
-    pub fn unsynced(&self) -> usize {
-        self.0.lock().unsynced.len()
-    }
-
     /// Makes the disk report less free space than the reserve.
     pub fn set_full(&self, full: bool) {
         self.0.lock().free = full.then_some(1 << 30);
