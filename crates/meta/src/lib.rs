@@ -11,7 +11,6 @@ pub mod field;
 pub mod goregex;
 pub mod gotext;
 pub mod gvk;
-pub mod intstr;
 pub mod object;
 pub mod patch;
 pub mod quantity;

@@ -111,14 +111,6 @@ pub fn shown(value: &IntOrString) -> BadValue {
     }
 }
 
-/// The same in the form that computes.
-pub fn int_or_string(value: &IntOrString) -> wheelhouse_meta::intstr::IntOrString {
-    match value {
-        IntOrString::Int(number) => wheelhouse_meta::intstr::IntOrString::Int(*number),
-        IntOrString::String(text) => wheelhouse_meta::intstr::IntOrString::String(text.clone()),
-    }
-}
-
 /// Zero or more, or a percentage.
 pub fn count_or_percent(value: &IntOrString, path: &Path<'_>, errors: &mut ErrorList) {
     match value {

@@ -4,6 +4,7 @@
 pub mod reconcile;
 
 use k8s_openapi::api::policy::v1::{PodDisruptionBudget, PodDisruptionBudgetStatus};
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use crate::conditions;
 use crate::prelude::*;
@@ -47,7 +48,13 @@ impl TypedKind for PodDisruptionBudgetKind {
 
     fn cells(object: &PodDisruptionBudget, _: Timestamp) -> Vec<Value> {
         let spec = object.spec.clone().unwrap_or_default();
-        let shown = |value: &Option<_>| -> Value { value.as_ref().map_or_else(|| "N/A".into(), |v| validation::int_or_string(v).to_string().into()) };
+        let shown = |value: &Option<IntOrString>| -> Value {
+            match value {
+                Some(IntOrString::Int(number)) => number.to_string().into(),
+                Some(IntOrString::String(text)) => text.as_str().into(),
+                None => "N/A".into(),
+            }
+        };
         let allowed = object.status.as_ref().and_then(|s| s.disruptions_allowed).unwrap_or_default();
         vec![shown(&spec.min_available), shown(&spec.max_unavailable), allowed.into()]
     }
