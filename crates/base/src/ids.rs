@@ -34,9 +34,10 @@ pub struct InvalidId {
 
 /// A cluster's id: `c-` and 10 characters of base32 (`a-z2-7`), or `system` for the control plane that the service itself runs on.
 /// It is the first label of the cluster's server name, so it is a DNS label.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ClusterId(String);
+
+crate::serde_as_text!(ClusterId);
 
 impl ClusterId {
     pub const SYSTEM: &'static str = "system";
@@ -78,20 +79,6 @@ impl FromStr for ClusterId {
     }
 }
 
-impl TryFrom<String> for ClusterId {
-    type Error = InvalidId;
-
-    fn try_from(s: String) -> Result<Self, InvalidId> {
-        s.parse()
-    }
-}
-
-impl From<ClusterId> for String {
-    fn from(id: ClusterId) -> Self {
-        id.0
-    }
-}
-
 impl fmt::Display for ClusterId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
@@ -99,9 +86,10 @@ impl fmt::Display for ClusterId {
 }
 
 /// A host's name: a DNS-1123 label of at most 63 characters; also the name of its `Host` object.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct HostName(String);
+
+crate::serde_as_text!(HostName);
 
 impl HostName {
     pub fn as_str(&self) -> &str {
@@ -120,20 +108,6 @@ impl FromStr for HostName {
             return Ok(Self(s.to_owned()));
         }
         Err(InvalidId { what: "host name", value: s.to_owned(), expected: "lower-case letters, digits and inner '-', at most 63" })
-    }
-}
-
-impl TryFrom<String> for HostName {
-    type Error = InvalidId;
-
-    fn try_from(s: String) -> Result<Self, InvalidId> {
-        s.parse()
-    }
-}
-
-impl From<HostName> for String {
-    fn from(name: HostName) -> Self {
-        name.0
     }
 }
 

@@ -2,6 +2,7 @@
 //!
 //! Nothing here decides anything. A type lives in this crate only when two crates that do not depend on each other must agree on it.
 
+mod as_text;
 mod backoff;
 pub mod cidr;
 mod clock;

@@ -8,8 +8,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::{Revision, Timestamp};
 
 /// The state that a user asks for. As a string: `latest`, a time in RFC 3339, or a revision.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Moment {
     #[default]
     Latest,
@@ -17,6 +16,8 @@ pub enum Moment {
     Time(Timestamp),
     Revision(Revision),
 }
+
+crate::serde_as_text!(Moment);
 
 /// A revision, and the time at which the cluster had reached it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,20 +64,6 @@ impl FromStr for Moment {
         }
         let revision = text.parse().ok().filter(|revision| *revision > 0 && !text.starts_with('+'));
         revision.map(Self::Revision).or_else(|| parse_time(text).map(Self::Time)).ok_or_else(|| InvalidMoment(text.to_owned()))
-    }
-}
-
-impl TryFrom<String> for Moment {
-    type Error = InvalidMoment;
-
-    fn try_from(text: String) -> Result<Self, InvalidMoment> {
-        text.parse()
-    }
-}
-
-impl From<Moment> for String {
-    fn from(moment: Moment) -> Self {
-        moment.to_string()
     }
 }
 

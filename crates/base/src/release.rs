@@ -1,13 +1,13 @@
 //! The numbers of Wheelhouse's releases, and which of them may run beside this build.
 
 use std::fmt;
-
-use serde::{Deserialize, Serialize};
+use std::str::FromStr;
 
 /// A release such as 0.5.0. A development build counts as the release that it precedes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Release([u32; 3]);
+
+crate::serde_as_text!(Release);
 
 impl Release {
     pub const CURRENT: Self = Self([0, 6, 0]);
@@ -27,17 +27,11 @@ pub fn too_old(program: &str, version: &str) -> String {
     format!("{program} runs Wheelhouse {version}, which cannot run beside {current}; upgrade it to {previous} or {current}")
 }
 
-impl TryFrom<String> for Release {
-    type Error = String;
+impl FromStr for Release {
+    type Err = String;
 
-    fn try_from(version: String) -> Result<Self, String> {
-        Self::parse(&version).ok_or_else(|| format!("{version:?} is not a release such as {}", Self::CURRENT))
-    }
-}
-
-impl From<Release> for String {
-    fn from(release: Release) -> Self {
-        release.to_string()
+    fn from_str(version: &str) -> Result<Self, String> {
+        Self::parse(version).ok_or_else(|| format!("{version:?} is not a release such as {}", Self::CURRENT))
     }
 }
 

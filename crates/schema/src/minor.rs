@@ -5,12 +5,11 @@
 use std::fmt;
 use std::str::FromStr;
 
-use serde::{Deserialize, Serialize};
-
 /// An offered minor version of Kubernetes, written `v1.36`.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "&'static str")]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Minor(u8);
+
+wheelhouse_base::serde_as_text!(Minor);
 
 /// Each minor's name, and what its kubelets report. Oldest first, without gaps.
 const RELEASES: [(&str, &str); 3] = [("v1.35", "v1.35.6-wheelhouse.0"), ("v1.36", "v1.36.2-wheelhouse.0"), ("v1.37", "v1.37.0-wheelhouse.0")];
@@ -97,20 +96,6 @@ impl FromStr for Minor {
 
     fn from_str(text: &str) -> Result<Self, UnknownMinor> {
         Self::all().find(|minor| minor.name() == text).ok_or_else(|| UnknownMinor(text.to_owned()))
-    }
-}
-
-impl TryFrom<String> for Minor {
-    type Error = UnknownMinor;
-
-    fn try_from(text: String) -> Result<Self, UnknownMinor> {
-        text.parse()
-    }
-}
-
-impl From<Minor> for &'static str {
-    fn from(minor: Minor) -> Self {
-        minor.name()
     }
 }
 

@@ -5,15 +5,14 @@ use std::fmt;
 use std::ops::{BitAnd, BitOr, Deref, Sub};
 use std::str::FromStr;
 
-use serde::{Deserialize, Serialize};
-
 /// Linux supports at most 8192 CPUs.
 const MAX_ID: u32 = 8191;
 
 /// Written in the list format of cpuset(7): `0-3,8`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(into = "String", try_from = "String")]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct IdSet(BTreeSet<u32>);
+
+wheelhouse_base::serde_as_text!(IdSet);
 
 #[derive(Debug, thiserror::Error)]
 #[error("{0:?} is not a number or an ascending range of numbers up to {MAX_ID}; write a list such as 0-3,8")]
@@ -43,20 +42,6 @@ impl fmt::Display for IdSet {
             _ => run[0].to_string(),
         });
         formatter.write_str(&runs.collect::<Vec<_>>().join(","))
-    }
-}
-
-impl From<IdSet> for String {
-    fn from(set: IdSet) -> Self {
-        set.to_string()
-    }
-}
-
-impl TryFrom<String> for IdSet {
-    type Error = InvalidIdSet;
-
-    fn try_from(list: String) -> Result<Self, InvalidIdSet> {
-        list.parse()
     }
 }
 

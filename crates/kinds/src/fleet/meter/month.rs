@@ -4,15 +4,15 @@ use std::fmt;
 use std::str::FromStr;
 
 use jiff::tz::Offset;
-use serde::{Deserialize, Serialize};
 use wheelhouse_base::Timestamp;
 
 /// Written as `2026-12`. The default is January 1970.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Month {
     since_epoch: i32,
 }
+
+wheelhouse_base::serde_as_text!(Month);
 
 const FIRST_YEAR: i32 = 1970;
 /// Leaves room for the months that follow it.
@@ -70,20 +70,6 @@ impl FromStr for Month {
             Some((Some(year @ FIRST_YEAR..=LAST_YEAR), Some(month @ 1..=12))) => Ok(Self::new(year, month)),
             _ => Err("must be a year and a month, such as 2026-12".to_owned()),
         }
-    }
-}
-
-impl TryFrom<String> for Month {
-    type Error = String;
-
-    fn try_from(text: String) -> Result<Self, String> {
-        text.parse()
-    }
-}
-
-impl From<Month> for String {
-    fn from(month: Month) -> Self {
-        month.to_string()
     }
 }
 

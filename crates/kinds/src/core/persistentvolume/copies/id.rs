@@ -6,7 +6,6 @@
 use std::fmt;
 use std::str::FromStr;
 
-use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use wheelhouse_base::ClusterId;
 
@@ -19,8 +18,7 @@ pub const SOURCE_GROUP: &str = "storage.wheelhouse.dev";
 pub const SOURCE_KIND: &str = "VolumeCopy";
 
 /// As text: `CLUSTER.VOLUME.REPOSITORY.NUMBER`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CopyId {
     pub cluster: ClusterId,
     pub volume: String,
@@ -28,6 +26,8 @@ pub struct CopyId {
     /// The microsecond of its completion.
     pub number: i64,
 }
+
+wheelhouse_base::serde_as_text!(CopyId);
 
 impl CopyId {
     pub fn new(cluster: ClusterId, volume: &str, repository: i64, number: i64) -> Self {
@@ -70,19 +70,5 @@ impl FromStr for CopyId {
             Some(Self::new(cluster.parse().ok()?, volume, repository.parse().ok()?, number.parse().ok()?)).filter(|_| is_volume_name(volume))
         };
         parse().ok_or_else(|| format!("{text:?} is not the name of a copy"))
-    }
-}
-
-impl TryFrom<String> for CopyId {
-    type Error = String;
-
-    fn try_from(text: String) -> Result<Self, String> {
-        text.parse()
-    }
-}
-
-impl From<CopyId> for String {
-    fn from(id: CopyId) -> Self {
-        id.to_string()
     }
 }
