@@ -58,15 +58,9 @@ impl<T, S: Send + Sync> FromRequest<S> for Sent<T> {
 }
 
 /// `?limit=&continue=`
-#[derive(Debug, Default, Deserialize)]
+#[derive(Debug, Default, Deserialize, derive_more::From)]
 #[serde(transparent)]
 pub struct Page(PageQuery);
-
-impl From<PageQuery> for Page {
-    fn from(query: PageQuery) -> Self {
-        Self(query)
-    }
-}
 
 impl Page {
     /// The first page, as long as one may be.

@@ -25,7 +25,8 @@ use crate::limits::write_budget::WriteBudget;
 use crate::record::Sender;
 
 /// Cloning is cheap.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Deref)]
+#[deref(forward)]
 pub struct App(Arc<Parts>);
 
 pub struct Parts {
@@ -70,14 +71,6 @@ pub struct Parts {
     pub session_key: SealingKey,
     /// Signs the console's forms.
     pub form_key: hmac::Key,
-}
-
-impl std::ops::Deref for App {
-    type Target = Parts;
-
-    fn deref(&self) -> &Parts {
-        &self.0
-    }
 }
 
 impl App {

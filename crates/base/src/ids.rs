@@ -1,6 +1,5 @@
 //! Identifiers. Each is its own type, so that a host's name cannot be passed for a cluster's.
 
-use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
@@ -13,15 +12,9 @@ pub type Revision = u64;
 pub type Term = u64;
 
 /// A replica's number within its cluster. Never reused: a replaced replica's successor has a new one.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, derive_more::Display)]
 #[serde(transparent)]
 pub struct ReplicaId(pub u64);
-
-impl fmt::Display for ReplicaId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
-    }
-}
 
 /// A string that is not an identifier of the wanted kind.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -34,7 +27,7 @@ pub struct InvalidId {
 
 /// A cluster's id: `c-` and 10 characters of base32 (`a-z2-7`), or `system` for the control plane that the service itself runs on.
 /// It is the first label of the cluster's server name, so it is a DNS label.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, derive_more::Display)]
 pub struct ClusterId(String);
 
 crate::serde_as_text!(ClusterId);
@@ -79,14 +72,8 @@ impl FromStr for ClusterId {
     }
 }
 
-impl fmt::Display for ClusterId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
 /// A host's name: a DNS-1123 label of at most 63 characters; also the name of its `Host` object.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, derive_more::Display)]
 pub struct HostName(String);
 
 crate::serde_as_text!(HostName);
@@ -108,12 +95,6 @@ impl FromStr for HostName {
             return Ok(Self(s.to_owned()));
         }
         Err(InvalidId { what: "host name", value: s.to_owned(), expected: "lower-case letters, digits and inner '-', at most 63" })
-    }
-}
-
-impl fmt::Display for HostName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
     }
 }
 

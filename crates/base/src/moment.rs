@@ -20,7 +20,8 @@ pub enum Moment {
 crate::serde_as_text!(Moment);
 
 /// A revision, and the time at which the cluster had reached it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, derive_more::Display)]
+#[display("{} (revision {revision})", rfc3339(self.time))]
 pub struct Point {
     pub revision: Revision,
     #[serde(serialize_with = "write_time", deserialize_with = "read_time")]
@@ -74,12 +75,6 @@ impl fmt::Display for Moment {
             Self::Time(time) => f.write_str(&rfc3339(*time)),
             Self::Revision(revision) => revision.fmt(f),
         }
-    }
-}
-
-impl fmt::Display for Point {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} (revision {})", rfc3339(self.time), self.revision)
     }
 }
 

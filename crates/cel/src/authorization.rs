@@ -5,7 +5,6 @@
 //!            '---------- the question is put together ---------'  '- it is asked -'
 //! ```
 
-use std::fmt;
 use std::sync::Arc;
 
 use wheelhouse_meta::validation;
@@ -70,14 +69,9 @@ enum Step {
     Ruling(Ruling),
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, derive_more::Debug)]
+#[debug("Authorizer")]
 struct Handle<'a>(&'a dyn Authorizer);
-
-impl fmt::Debug for Handle<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Authorizer")
-    }
-}
 
 impl<'a> Value<'a> {
     /// The variable `authorizer`. `request` is what `authorizer.requestResource` asks about.

@@ -95,7 +95,9 @@ impl fmt::Display for GroupResource {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
+/// `apps/v1, Kind=Deployment`; the core group prints as `/v1, Kind=Pod`.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Default, derive_more::Display)]
+#[display("{group}/{version}, Kind={kind}")]
 pub struct GroupVersionKind {
     pub group: String,
     pub version: String,
@@ -105,13 +107,6 @@ pub struct GroupVersionKind {
 impl GroupVersionKind {
     pub fn new(group: impl Into<String>, version: impl Into<String>, kind: impl Into<String>) -> Self {
         Self { group: group.into(), version: version.into(), kind: kind.into() }
-    }
-}
-
-/// `apps/v1, Kind=Deployment`; the core group prints as `/v1, Kind=Pod`.
-impl fmt::Display for GroupVersionKind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}, Kind={}", self.group, self.version, self.kind)
     }
 }
 

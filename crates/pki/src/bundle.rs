@@ -36,8 +36,9 @@ pub enum BundleError {
 }
 
 /// All PEM. The data key seals the cluster's values at rest and is destroyed with the cluster.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, derive_more::Debug)]
 #[serde(rename_all = "camelCase")]
+#[debug("ClusterBundle({cluster})")]
 pub struct ClusterBundle {
     pub cluster: ClusterId,
     pub ca_certificate: String,
@@ -134,12 +135,6 @@ impl ClusterBundle {
 
 fn context(cluster: &ClusterId) -> String {
     format!("wheelhouse/cluster-bundle/{cluster}")
-}
-
-impl std::fmt::Debug for ClusterBundle {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "ClusterBundle({})", self.cluster)
-    }
 }
 
 #[cfg(test)]

@@ -18,8 +18,9 @@ const MAX_CAS: usize = 8;
 const MAX_CERTIFICATE_BYTES: usize = 4096;
 
 /// All PEM.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, derive_more::Debug)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[debug("ImportedKeys")]
 pub struct ImportedKeys {
     /// The CA by which clients verify the API server. It also signs new client certificates.
     pub ca_certificate: String,
@@ -141,12 +142,6 @@ pub const IMPORTED_KEYS_ANNOTATION: &str = "fleet.wheelhouse.dev/imported-keys";
 
 fn context(namespace: &str, name: &str) -> String {
     format!("wheelhouse/imported-keys/{namespace}/{name}")
-}
-
-impl std::fmt::Debug for ImportedKeys {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("ImportedKeys")
-    }
 }
 
 #[cfg(test)]

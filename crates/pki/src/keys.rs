@@ -22,6 +22,8 @@ pub enum KeyError {
 }
 
 /// A P-256 key.
+#[derive(derive_more::Debug)]
+#[debug("EcKey(P-256)")]
 pub struct EcKey {
     pair: EcdsaKeyPair,
     pkcs8: Vec<u8>,
@@ -76,13 +78,9 @@ impl EcKey {
     }
 }
 
-impl std::fmt::Debug for EcKey {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("EcKey(P-256)")
-    }
-}
-
 /// An RSA-2048 key for service-account tokens. Making one costs up to 0.4 s of CPU: keep a few ready.
+#[derive(derive_more::Debug)]
+#[debug("RsaKey(2048)")]
 pub struct RsaKey {
     pkcs8: Vec<u8>,
     spki: Vec<u8>,
@@ -112,12 +110,6 @@ impl RsaKey {
     /// SubjectPublicKeyInfo; its SHA-256 is what the `kid` of tokens is made of.
     pub fn public_key_der(&self) -> &[u8] {
         &self.spki
-    }
-}
-
-impl std::fmt::Debug for RsaKey {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("RsaKey(2048)")
     }
 }
 

@@ -20,6 +20,8 @@ use crate::{KeyError, pem};
 /// An RSA-4096 key takes about 2,380 bytes. Shared processes check and use these keys, and a larger one would cost them too much.
 const MAX_KEY_BYTES: usize = 2_500;
 
+#[derive(derive_more::Debug)]
+#[debug("PrivateKey")]
 pub(crate) struct PrivateKey {
     pair: Pair,
     pem: String,
@@ -115,11 +117,5 @@ impl Signer for PrivateKey {
             Pair::Ed25519(pair) => pair.try_sign(message).map(|signed| signed.as_ref().to_vec()),
         };
         signed.map_err(|_| KeyError::Sign)
-    }
-}
-
-impl std::fmt::Debug for PrivateKey {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("PrivateKey")
     }
 }

@@ -13,7 +13,6 @@
 //! The old CA also certifies the new one (a cross-certificate, RFC 5280 section 3.5). Servers send that certificate in their chain, so a client
 //! that trusts only the old CA, such as a downloaded kubeconfig, works until the old CA is retired.
 
-use std::fmt;
 use std::mem::swap;
 
 use serde::{Deserialize, Serialize};
@@ -28,8 +27,9 @@ pub const TRUSTED_CAS_ANNOTATION: &str = "node.wheelhouse.dev/trusted-cas";
 pub const SIGNING_CAS_ANNOTATION: &str = "node.wheelhouse.dev/signing-cas";
 
 /// One of the keys in a cluster's bundle.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, derive_more::Display)]
 #[serde(rename_all = "kebab-case")]
+#[display("{}", self.name())]
 pub enum KeyKind {
     Ca,
     FrontProxyCa,
@@ -47,12 +47,6 @@ impl KeyKind {
             Self::ServiceAccount => "service-account",
             Self::Data => "data",
         }
-    }
-}
-
-impl fmt::Display for KeyKind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name())
     }
 }
 

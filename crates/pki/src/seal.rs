@@ -22,7 +22,8 @@ pub enum SealError {
 }
 
 /// A 256-bit key that seals other keys: the operator's, or a host's own.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("SealingKey")]
 pub struct SealingKey {
     bytes: [u8; 32],
     fallback: Option<[u8; 32]>,
@@ -92,12 +93,6 @@ impl SealingKey {
 
     fn key(&self) -> Result<LessSafeKey, SealError> {
         UnboundKey::new(&AES_256_GCM, &self.bytes).map(LessSafeKey::new).map_err(|_| SealError::KeyLength)
-    }
-}
-
-impl std::fmt::Debug for SealingKey {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("SealingKey")
     }
 }
 

@@ -2,11 +2,12 @@
 //!
 //! A minor is data: its types, gates, kinds and roles. Code asks a [`Minor`] for a gate, and never compares it with a number.
 
-use std::fmt;
 use std::str::FromStr;
 
 /// An offered minor version of Kubernetes, written `v1.36`.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, derive_more::Display, derive_more::Debug)]
+#[display("{}", self.name())]
+#[debug("{}", self.name())]
 pub struct Minor(u8);
 
 wheelhouse_base::serde_as_text!(Minor);
@@ -96,18 +97,6 @@ impl FromStr for Minor {
 
     fn from_str(text: &str) -> Result<Self, UnknownMinor> {
         Self::all().find(|minor| minor.name() == text).ok_or_else(|| UnknownMinor(text.to_owned()))
-    }
-}
-
-impl fmt::Display for Minor {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(self.name())
-    }
-}
-
-impl fmt::Debug for Minor {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(self.name())
     }
 }
 

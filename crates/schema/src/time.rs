@@ -1,9 +1,8 @@
 //! Times as the API writes them, and Go's complaints about those it cannot read.
 
-use std::fmt;
-
 /// A point in time: seconds since 1970 UTC and the fraction.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
+#[display("{}", self.format(Layout::Seconds))]
 pub struct ApiTime {
     pub seconds: i64,
     pub nanos: u32,
@@ -176,12 +175,6 @@ impl Reader<'_> {
         self.rest = &self.rest[6..];
         let seconds = hours * 3600 + minutes * 60;
         Ok(if sign == b'-' { -seconds } else { seconds })
-    }
-}
-
-impl fmt::Display for ApiTime {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.format(Layout::Seconds))
     }
 }
 

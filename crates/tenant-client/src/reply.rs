@@ -7,8 +7,9 @@ use serde_json::Value;
 use crate::ApiError;
 
 /// Dereferences to `T`. Serializes as the server's JSON, so that printing it keeps the fields of a newer server.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, derive_more::Deref)]
 pub struct Reply<T> {
+    #[deref]
     pub value: T,
     pub json: Value,
 }
@@ -19,14 +20,6 @@ impl<T: DeserializeOwned> Reply<T> {
     pub fn decode(json: Value) -> Result<Self, ApiError> {
         let value = T::deserialize(&json).map_err(|error| ApiError::Answer(format!("the response is malformed: {error}")))?;
         Ok(Self { value, json })
-    }
-}
-
-impl<T> std::ops::Deref for Reply<T> {
-    type Target = T;
-
-    fn deref(&self) -> &T {
-        &self.value
     }
 }
 

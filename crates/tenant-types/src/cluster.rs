@@ -223,7 +223,8 @@ impl Cluster {
 }
 
 /// What a cluster is to its tenant, in one word.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, derive_more::Display)]
+#[display("{}", self.as_str())]
 pub enum ClusterState {
     Ready,
     Suspended,
@@ -242,12 +243,6 @@ impl ClusterState {
             Self::Deleting => "Deleting",
             Self::Pending => "Pending",
         }
-    }
-}
-
-impl std::fmt::Display for ClusterState {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.pad(self.as_str())
     }
 }
 

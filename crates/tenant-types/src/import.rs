@@ -1,7 +1,6 @@
 //! Imports of a cluster from the records of its etcd.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -39,8 +38,9 @@ pub struct ImportRequest {
 }
 
 /// The keys of the cluster to import, as PEM.
-#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, derive_more::Debug)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[debug("ImportKeys {{ .. }}")]
 pub struct ImportKeys {
     /// The CA by which clients verify the API server.
     pub ca_certificate: String,
@@ -51,12 +51,6 @@ pub struct ImportKeys {
     pub client_ca_certificates: String,
     /// The private key that signs service-account tokens.
     pub service_account_key: String,
-}
-
-impl fmt::Debug for ImportKeys {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("ImportKeys").finish_non_exhaustive()
-    }
 }
 
 /// A cluster that serves nothing until its import finishes.

@@ -7,8 +7,9 @@ use crate::words::open_enum;
 use crate::{Cluster, foreign};
 
 /// Where a Kubernetes version is in its life.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, derive_more::Display)]
 #[serde(rename_all = "lowercase")]
+#[display("{}", self.as_str())]
 pub enum VersionState {
     Preview,
     Deprecated,
@@ -27,12 +28,6 @@ impl VersionState {
             Self::Deprecated => "deprecated",
             Self::Expired => "expired",
         }
-    }
-}
-
-impl std::fmt::Display for VersionState {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.pad(self.as_str())
     }
 }
 

@@ -1,6 +1,5 @@
 //! Networks of addresses, in either family.
 
-use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::str::FromStr;
 
@@ -9,7 +8,7 @@ use wheelhouse_base::cidr::IpNet;
 use crate::Family;
 
 /// A network in CIDR notation; host bits are cleared.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, derive_more::Display)]
 pub struct Cidr(IpNet);
 
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
@@ -91,12 +90,6 @@ impl From<IpAddr> for Cidr {
 impl From<Cidr> for IpNet {
     fn from(network: Cidr) -> Self {
         network.0
-    }
-}
-
-impl fmt::Display for Cidr {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
     }
 }
 

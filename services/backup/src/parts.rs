@@ -49,7 +49,8 @@ pub struct Replica {
 }
 
 /// Names a replica.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, derive_more::Display)]
+#[display("{cluster}/r{replica}")]
 pub struct Id {
     pub cluster: ClusterId,
     pub replica: ReplicaId,
@@ -128,11 +129,5 @@ impl Replica {
 impl Id {
     pub fn of(spec: &ReplicaSpec) -> Self {
         Self { cluster: spec.cluster_id.clone(), replica: spec.replica_id }
-    }
-}
-
-impl fmt::Display for Id {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/r{}", self.cluster, self.replica)
     }
 }

@@ -1,6 +1,5 @@
 //! Roles in an account, and grants of a role on the clusters whose names match a pattern.
 
-use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
@@ -14,8 +13,9 @@ pub const EVERY_CLUSTER: &str = "*";
 pub const MAX_PATTERNS: usize = 32;
 
 /// Each role includes the ones before it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, derive_more::Display)]
 #[serde(rename_all = "lowercase")]
+#[display("{}", self.as_str())]
 pub enum Role {
     /// Sees the cluster and gets tokens. Inside it, only its RoleBindings count.
     User,
@@ -40,12 +40,6 @@ impl Role {
             Self::Admin => "admin",
             Self::Owner => "owner",
         }
-    }
-}
-
-impl fmt::Display for Role {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(self.as_str())
     }
 }
 

@@ -122,6 +122,8 @@ pub struct ObjectRef {
 }
 
 /// One stored object.
+#[derive(derive_more::Debug)]
+#[debug("{resource} {key} at revision {revision}")]
 pub struct Record {
     pub resource: ResourceName,
     pub key: Key,
@@ -174,12 +176,6 @@ pub struct RecordError {
     revision: Revision,
     #[source]
     source: serde_json::Error,
-}
-
-impl fmt::Debug for Record {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {} at revision {}", self.resource, self.key, self.revision)
-    }
 }
 
 impl Record {

@@ -155,7 +155,8 @@ impl fmt::Display for BadValue {
 }
 
 /// One thing wrong with one field.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, derive_more::Display)]
+#[display("{field}: {}", self.body())]
 pub struct FieldError {
     pub kind: FieldErrorKind,
     /// The printed path.
@@ -248,16 +249,11 @@ impl FieldError {
 /// The detail of every error about an immutable field.
 const IMMUTABLE: &str = "field is immutable";
 
-impl fmt::Display for FieldError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.field, self.body())
-    }
-}
-
 impl std::error::Error for FieldError {}
 
 /// Every error found in one object, in the order found.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, derive_more::IntoIterator, derive_more::From)]
+#[into_iterator(owned, ref)]
 pub struct ErrorList(Vec<FieldError>);
 
 impl ErrorList {
@@ -287,12 +283,6 @@ impl ErrorList {
     }
 }
 
-impl From<Vec<FieldError>> for ErrorList {
-    fn from(errors: Vec<FieldError>) -> Self {
-        Self(errors)
-    }
-}
-
 impl Extend<FieldError> for ErrorList {
     fn extend<I: IntoIterator<Item = FieldError>>(&mut self, errors: I) {
         self.0.extend(errors);
@@ -302,24 +292,6 @@ impl Extend<FieldError> for ErrorList {
 impl FromIterator<FieldError> for ErrorList {
     fn from_iter<I: IntoIterator<Item = FieldError>>(errors: I) -> Self {
         Self(errors.into_iter().collect())
-    }
-}
-
-impl IntoIterator for ErrorList {
-    type Item = FieldError;
-    type IntoIter = std::vec::IntoIter<FieldError>;
-
-    fn into_iter(self) -> Self::IntoIter {
-        self.0.into_iter()
-    }
-}
-
-impl<'a> IntoIterator for &'a ErrorList {
-    type Item = &'a FieldError;
-    type IntoIter = std::slice::Iter<'a, FieldError>;
-
-    fn into_iter(self) -> Self::IntoIter {
-        self.0.iter()
     }
 }
 

@@ -5,15 +5,14 @@
 
 mod errors;
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 
 pub use errors::{CONTINUE_TOO_OLD, OPTIMISTIC_LOCK, RESOURCE_VERSION_TOO_LARGE, RESOURCE_VERSION_TOO_OLD, Reason};
 
 /// A `meta.v1 Status`, serialised with upstream's field order.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, derive_more::Display)]
 #[serde(rename_all = "camelCase")]
+#[display("{message}")]
 pub struct Status {
     #[serde(default = "Status::kind_name")]
     pub kind: String,
@@ -134,12 +133,6 @@ impl Status {
     /// Compact JSON, as sent.
     pub fn to_json(&self) -> Vec<u8> {
         serde_json::to_vec(self).expect("a Status has only string keys and plain values")
-    }
-}
-
-impl fmt::Display for Status {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.message)
     }
 }
 

@@ -9,7 +9,7 @@ use std::str::FromStr;
 const MAX_ID: u32 = 8191;
 
 /// Written in the list format of cpuset(7): `0-3,8`.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, derive_more::Deref)]
 pub struct IdSet(BTreeSet<u32>);
 
 wheelhouse_base::serde_as_text!(IdSet);
@@ -49,14 +49,6 @@ impl FromIterator<u32> for IdSet {
     /// Drops ids that no machine has, so that every set can be read back from a checkpoint.
     fn from_iter<I: IntoIterator<Item = u32>>(ids: I) -> Self {
         Self(ids.into_iter().filter(|id| *id <= MAX_ID).collect())
-    }
-}
-
-impl Deref for IdSet {
-    type Target = BTreeSet<u32>;
-
-    fn deref(&self) -> &BTreeSet<u32> {
-        &self.0
     }
 }
 

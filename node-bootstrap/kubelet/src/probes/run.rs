@@ -1,6 +1,5 @@
 //! One probe or hook carried out: a command, an HTTP request, a connection, a gRPC health check.
 
-use std::fmt;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -34,18 +33,13 @@ const CIPHERS: &str = "check that the server offers a cipher with ECDHE and AES-
 const NOT_TLS: &str = "server gave HTTP response to HTTPS client";
 
 /// Where a request goes.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
+#[display("{}://{}{path}", if self.https { "https" } else { "http" }, self.authority())]
 struct Place {
     https: bool,
     host: String,
     port: u16,
     path: String,
-}
-
-impl fmt::Display for Place {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}://{}{}", if self.https { "https" } else { "http" }, self.authority(), self.path)
-    }
 }
 
 impl Place {

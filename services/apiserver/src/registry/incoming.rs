@@ -9,8 +9,6 @@
 //! Decoding prunes unknown fields, turns nulls into zero values, and parses quantities, times and base64. The sources differ only in how they
 //! report a failure. Create and update accept only an [`Incoming`], which only this module constructs, so a verb cannot skip the step.
 
-use std::ops::{Deref, DerefMut};
-
 use parking_lot::Mutex;
 use serde_json::{Map, Value};
 use wheelhouse_meta::Status;
@@ -26,8 +24,10 @@ use crate::request::decode::{self, Expected};
 use crate::request::{Answer, media};
 
 /// A decoded and defaulted object in the served version.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Deref, derive_more::DerefMut)]
 pub struct Incoming {
+    #[deref]
+    #[deref_mut]
     object: Value,
     sent: AsSent,
 }
@@ -164,20 +164,6 @@ impl AsSent {
             }
             error
         })
-    }
-}
-
-impl Deref for Incoming {
-    type Target = Value;
-
-    fn deref(&self) -> &Value {
-        &self.object
-    }
-}
-
-impl DerefMut for Incoming {
-    fn deref_mut(&mut self) -> &mut Value {
-        &mut self.object
     }
 }
 

@@ -48,16 +48,12 @@ pub fn parse(text: &[u8]) -> Result<Document, String> {
 }
 
 /// Why the reader stopped.
+#[derive(derive_more::From)]
 enum Refusal {
+    #[from]
     Final(String),
     /// libyaml may accept the text, and has Go's words if it does not.
     Syntax(String),
-}
-
-impl From<String> for Refusal {
-    fn from(why: String) -> Self {
-        Self::Final(why)
-    }
 }
 
 impl From<ScanError> for Refusal {

@@ -1,7 +1,6 @@
 //! One log's folder in the bucket: its objects, encrypted, and the end of its chain.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
@@ -21,7 +20,7 @@ const ACCOUNT_PREFIX: &str = "account-";
 const CPU_REASON: &str = "audit";
 
 /// Names a log. It is safe as the name of a folder.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, derive_more::Display)]
 pub struct LogId(Arc<str>);
 
 #[derive(Debug, thiserror::Error)]
@@ -64,12 +63,6 @@ impl LogId {
 
     pub(crate) fn folder(&self) -> String {
         format!("{AUDIT_FOLDER}/{self}")
-    }
-}
-
-impl fmt::Display for LogId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
     }
 }
 

@@ -2,7 +2,6 @@
 //!
 //! HPKE comes with rustls. The `age` format would do the same with some forty further crates.
 
-use std::fmt;
 use std::str::FromStr;
 
 use base64::Engine;
@@ -25,7 +24,8 @@ pub struct RecoveryKey {
     public: RecoveryPublicKey,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
+#[display("{PUBLIC_PREFIX}{}", encode(&self.0))]
 pub struct RecoveryPublicKey(Vec<u8>);
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -80,12 +80,6 @@ impl FromStr for RecoveryPublicKey {
 
     fn from_str(text: &str) -> Result<Self, InvalidKey> {
         if text.contains(SECRET_PREFIX) { Err(InvalidKey::Secret) } else { decode(text, PUBLIC_PREFIX).map(Self) }
-    }
-}
-
-impl fmt::Display for RecoveryPublicKey {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{PUBLIC_PREFIX}{}", encode(&self.0))
     }
 }
 

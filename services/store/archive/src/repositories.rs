@@ -9,7 +9,6 @@
 //! Nothing in a repository is ever replaced by other content or deleted alone.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::ops::Range;
 
 use bytes::Bytes;
@@ -26,7 +25,7 @@ const FOLDERS: [&str; 4] = ["data", "index", "keys", "snapshots"];
 const CONFIG: &str = "config";
 
 /// A file of restic's, as its REST protocol names it: `config`, or `FOLDER/SHA256`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 pub struct ResticFile(String);
 
 /// One repository, which need not exist.
@@ -66,12 +65,6 @@ impl ResticFile {
 
     pub fn name(&self) -> &str {
         self.0.split_once('/').map_or(&self.0, |(_, name)| name)
-    }
-}
-
-impl fmt::Display for ResticFile {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
     }
 }
 

@@ -1,11 +1,10 @@
 //! Which replica a piece of the disk belongs to, and how its keys begin.
 
-use std::fmt;
-
 use wheelhouse_base::{ClusterId, ReplicaId};
 
 /// One replica of one cluster: the owner of a key range on a host's disk.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, derive_more::Display)]
+#[display("{cluster}/r{replica}")]
 pub struct GroupId {
     pub cluster: ClusterId,
     pub replica: ReplicaId,
@@ -32,12 +31,6 @@ impl GroupId {
         let cluster = std::str::from_utf8(key.get(1..1 + length)?).ok()?.parse().ok()?;
         let replica = key.get(1 + length..9 + length)?.try_into().ok()?;
         Some(Self { cluster, replica: ReplicaId(u64::from_be_bytes(replica)) })
-    }
-}
-
-impl fmt::Display for GroupId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/r{}", self.cluster, self.replica)
     }
 }
 

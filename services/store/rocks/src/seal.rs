@@ -38,7 +38,8 @@ const CACHED_STREAMS: usize = 64;
 type StreamId = [u8; STREAM_BYTES];
 
 /// A cluster's data key. Wiped from memory when the last copy goes.
-#[derive(Clone, zeroize::Zeroize, zeroize::ZeroizeOnDrop)]
+#[derive(Clone, zeroize::Zeroize, zeroize::ZeroizeOnDrop, derive_more::Debug)]
+#[debug("DataKey(..)")]
 pub struct DataKey {
     current: [u8; 32],
     fallback: Option<[u8; 32]>,
@@ -72,12 +73,6 @@ impl DataKey {
         input.update(purpose);
         input.update(context);
         input.sign().as_ref().try_into().expect("SHA-256 has 32 bytes")
-    }
-}
-
-impl std::fmt::Debug for DataKey {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("DataKey(..)")
     }
 }
 

@@ -1,13 +1,12 @@
 //! One range of Service addresses, of either family.
 
-use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use wheelhouse_base::cidr::{self, IpNet};
 
 use crate::framework::service_network::ServiceNetwork;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, derive_more::Display)]
 pub(super) struct Range(IpNet);
 
 impl Range {
@@ -54,12 +53,6 @@ impl Range {
 impl From<&ServiceNetwork> for Range {
     fn from(network: &ServiceNetwork) -> Self {
         Self(IpNet::new_assert(network.base.into(), network.prefix.clamp(8, 30)))
-    }
-}
-
-impl fmt::Display for Range {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
     }
 }
 

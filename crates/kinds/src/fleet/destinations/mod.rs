@@ -8,7 +8,6 @@ mod tests;
 mod validate;
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::time::Duration;
 
 use base64::Engine;
@@ -133,8 +132,9 @@ pub struct Otlp {
 }
 
 /// What no response or log may show.
-#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, derive_more::Debug)]
 #[serde(default, rename_all = "camelCase")]
+#[debug("Secrets {{ .. }}")]
 pub struct Secrets {
     /// The whole URL. The path of a chat service's webhook is its credential.
     pub url: String,
@@ -142,12 +142,6 @@ pub struct Secrets {
     /// Signs a webhook's requests.
     pub secret: String,
     pub secret_access_key: String,
-}
-
-impl fmt::Debug for Secrets {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Secrets").finish_non_exhaustive()
-    }
 }
 
 impl Destinations {

@@ -1,12 +1,11 @@
 //! A JSON value together with its field path.
 
-use std::fmt;
-
 use serde_json::Value;
 use wheelhouse_meta::Quantity;
 
 /// Displays as its path. A field that is not set has the value null.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Display)]
+#[display("{path}")]
 pub struct Field<'a> {
     pub path: String,
     pub value: &'a Value,
@@ -71,11 +70,5 @@ impl<'a> Field<'a> {
 
     pub fn quantity(&self) -> Option<Quantity> {
         Quantity::parse(self.value.as_str()?).ok()
-    }
-}
-
-impl fmt::Display for Field<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.path)
     }
 }

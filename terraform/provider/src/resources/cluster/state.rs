@@ -53,7 +53,9 @@ pub struct Source {
 }
 
 /// All there or all absent.
-#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+/// Its id alone: nothing secret in a log or a failed test.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize, derive_more::Debug)]
+#[debug("Credential({})", self.kubeconfig_id.as_deref().unwrap_or("none"))]
 pub struct Credential {
     pub kubeconfig: Option<String>,
     pub kubeconfig_id: Option<String>,
@@ -61,13 +63,6 @@ pub struct Credential {
     pub cluster_ca_certificate: Option<String>,
     pub client_certificate: Option<String>,
     pub client_key: Option<String>,
-}
-
-/// Its id alone: nothing secret in a log or a failed test.
-impl std::fmt::Debug for Credential {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "Credential({})", self.kubeconfig_id.as_deref().unwrap_or("none"))
-    }
 }
 
 impl Cluster {

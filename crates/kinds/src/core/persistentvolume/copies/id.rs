@@ -3,7 +3,6 @@
 //! A claim names the copy as its `dataSourceRef`, like any volume populator's object. A provisioner of an earlier release refuses every data
 //! source, so it cannot give such a claim an empty volume.
 
-use std::fmt;
 use std::str::FromStr;
 
 use serde_json::{Value, json};
@@ -18,7 +17,8 @@ pub const SOURCE_GROUP: &str = "storage.wheelhouse.dev";
 pub const SOURCE_KIND: &str = "VolumeCopy";
 
 /// As text: `CLUSTER.VOLUME.REPOSITORY.NUMBER`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
+#[display("{cluster}.{volume}.{repository}.{number}")]
 pub struct CopyId {
     pub cluster: ClusterId,
     pub volume: String,
@@ -52,12 +52,6 @@ impl CopyId {
         if Self::source_of(claim).is_some() {
             remove(claim, "/spec", &["dataSource", "dataSourceRef"]);
         }
-    }
-}
-
-impl fmt::Display for CopyId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}.{}.{}.{}", self.cluster, self.volume, self.repository, self.number)
     }
 }
 
