@@ -3,6 +3,7 @@
 use wheelhouse_base::Timestamp;
 
 use crate::duration::human_duration;
+
 /// The cell of something that is not known yet, such as a time that is not set.
 pub const UNKNOWN: &str = "<unknown>";
 

@@ -355,6 +355,7 @@ pub trait TypedKind: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// Only a kind that shows one of those three in its own way overrides this.
     fn row(object: &Self::Object, now: Timestamp) -> Vec<Value> {
         super::table::row(Self::COLUMNS, k8s_openapi::Metadata::metadata(object), Self::cells(object, now), now)
     }

@@ -36,16 +36,18 @@ pub const fn boolean(name: &'static str, description: &'static str) -> Column {
     Column { name, kind: "boolean", format: "", description, priority: 0 }
 }
 
-/// Fills [`NAME`], [`AGE`] and [`CREATED_AT`] from the metadata, and the other columns with `own`, in order.
+/// Fills [`NAME`], [`AGE`] and [`CREATED_AT`] from the metadata, and the other columns with `own`, in order. Cells beyond the columns follow.
 pub(crate) fn row(columns: &[Column], metadata: &ObjectMeta, own: Vec<Value>, now: Timestamp) -> Vec<Value> {
     let mut own = own.into_iter();
-    let cell = |column: &Column| match *column {
-        NAME => name(metadata),
-        AGE => age(metadata, now),
-        CREATED_AT => created_at(metadata),
-        _ => own.next().unwrap_or_default(),
-    };
-    columns.iter().map(cell).collect()
+    let mut row = Vec::with_capacity(columns.len());
+    row.extend(columns.iter().filter_map(|column| match *column {
+        NAME => Some(name(metadata)),
+        AGE => Some(age(metadata, now)),
+        CREATED_AT => Some(created_at(metadata)),
+        _ => own.next(),
+    }));
+    row.extend(own);
+    row
 }
 
 /// The name cell.

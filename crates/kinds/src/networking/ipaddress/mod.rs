@@ -42,7 +42,7 @@ impl TypedKind for IPAddressKind {
     const COLUMNS: &'static [Column] = &[table::NAME, table::text("ParentRef", "Object that uses the address.")];
 
     /// The age has no column, so it shows in those events of a watch that name none. So does upstream's.
-    fn row(object: &IPAddress, now: Timestamp) -> Vec<Value> {
+    fn cells(object: &IPAddress, now: Timestamp) -> Vec<Value> {
         let parent = &object.spec.parent_ref;
         let mut shown = parent.resource.to_lowercase();
         for (before, part) in [(".", text(&parent.group)), ("/", text(&parent.namespace)), ("/", parent.name.as_str())] {
@@ -50,7 +50,7 @@ impl TypedKind for IPAddressKind {
                 shown = format!("{shown}{before}{part}");
             }
         }
-        vec![table::name(&object.metadata), shown.into(), table::age(&object.metadata, now)]
+        vec![shown.into(), table::age(&object.metadata, now)]
     }
 }
 
