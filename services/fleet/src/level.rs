@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::ConfigMap;
 use wheelhouse_base::Timestamp;
-use wheelhouse_base::release::Release;
 use wheelhouse_kinds::fleet::level::{NAME, ServiceLevel, older_programs};
 use wheelhouse_kinds::fleet::{Host, SYSTEM_NAMESPACE};
 use wheelhouse_kinds::plan::{Operation, PatchStrategy, Plan};
@@ -46,14 +45,13 @@ impl Reconciler for LevelReconciler {
         let Some(stored) = view.get::<ConfigMap>(&key.namespace, &key.name) else { return Plan::default() };
         let present = ServiceLevel::of(Some(&stored));
         let hosts: Vec<Arc<Host>> = view.list::<Host>(None).collect();
-        let allowed = if older_programs(hosts.iter().map(|host| &**host)).is_empty() { Release::CURRENT } else { Release::PREVIOUS };
-        let settled = ServiceLevel { level: allowed, upgraded_since: None, ..present };
+        let settled = present.settled(&older_programs(hosts.iter().map(|host| &**host)));
         let waiting = ServiceLevel { upgraded_since: present.upgraded_since.or(Some(cx.now)), ..present };
 
-        let due = waiting.rises_at().filter(|_| present.level < allowed);
+        let due = waiting.rises_at().filter(|_| present.level < settled.level);
         // A clock that has jumped ahead must not end the time for a rollback.
         *earliest_rise = due.filter(|due| *due <= cx.now).map(|due| earliest_rise.unwrap_or_else(|| earliest_deletion(due, cx.now)));
-        let is_settled = present.level >= allowed || earliest_rise.is_some_and(|earliest| earliest <= cx.now);
+        let is_settled = present.level >= settled.level || earliest_rise.is_some_and(|earliest| earliest <= cx.now);
         let next = if is_settled { settled } else { waiting };
 
         let mut plan = Plan { requeue_at: earliest_rise.or(due).filter(|_| !is_settled), ..Plan::default() };

@@ -81,6 +81,11 @@ impl ServiceLevel {
         if needs <= self.level { Ok(()) } else { Err(NeedsLevel { what: what.to_string(), needs, level: self.level }) }
     }
 
+    /// Where the level ends up beside these programs: it falls to the previous release at once, or rises to this one in time.
+    pub fn settled(self, older: &[OlderProgram]) -> Self {
+        Self { held: self.held, ..if older.is_empty() { Self::NEWEST } else { Self::OLDEST } }
+    }
+
     /// When the level rises by itself, unless an older program returns.
     pub fn rises_at(&self) -> Option<Timestamp> {
         self.upgraded_since.filter(|_| !self.held).map(|since| since.plus(ROLLBACK_PERIOD))

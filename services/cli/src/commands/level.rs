@@ -56,7 +56,7 @@ async fn carry_out(client: &Client, command: Command) -> Result<(ServiceLevel, V
     let hosts: Vec<Host> = client.api(GROUP, VERSION, "hosts", "").items(&ListOptions::default()).await.map_err(refused)?;
     let (recorded, older) = (ServiceLevel::of(stored.as_ref()), older_programs(&hosts));
     // After a rollback of all hosts, no leader is left that would lower the record.
-    let present = if older.is_empty() { recorded } else { ServiceLevel { held: recorded.held, ..ServiceLevel::OLDEST } };
+    let present = if older.is_empty() { recorded } else { recorded.settled(&older) };
     let next = match command {
         Command::Show => present,
         Command::Raise if older.is_empty() => ServiceLevel::NEWEST,
