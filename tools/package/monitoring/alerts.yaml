@@ -70,7 +70,7 @@ groups:
           summary: "Host {{ $labels.instance }} keeps {{ $value }} replicas that are not assigned to it."
           runbook_url: file:///usr/share/doc/wheelhouse/docs/operator/alerts.md#wheelhousereplicaquarantined
       - alert: WheelhouseArchiveBehind
-        # A longer wait for uploads is no lag. Older hosts do not report theirs.
+        # A longer wait for uploads is no lag.
         expr: topk(10, max by (cluster) (wheelhouse_archive_lag_seconds > 60 unless wheelhouse_archive_lag_seconds - wheelhouse_archive_wait_seconds <= 55))
         for: 5m
         labels: {severity: warning}
@@ -167,7 +167,7 @@ groups:
           summary: "The CA of cluster {{ $labels.cluster }} expires within 90 days."
           runbook_url: file:///usr/share/doc/wheelhouse/docs/operator/alerts.md#wheelhouseclustercaexpiring
       - alert: WheelhouseAuditBehind
-        # A longer wait for uploads is no lag. Older hosts do not report theirs.
+        # A longer wait for uploads is no lag.
         expr: topk(10, max by (cluster) (wheelhouse_audit_lag_seconds > 60 unless wheelhouse_audit_lag_seconds - wheelhouse_audit_wait_seconds <= 55))
         for: 5m
         labels: {severity: warning}
