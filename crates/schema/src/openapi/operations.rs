@@ -1,5 +1,7 @@
 //! One operation of a path, in a form that both versions of OpenAPI can be written from.
 
+use serde_json::{Value, json};
+
 /// An HTTP operation.
 #[derive(Clone, Debug)]
 pub(super) struct Operation {
@@ -49,6 +51,36 @@ pub(super) enum Answer {
 pub(super) struct Path {
     pub path: String,
     pub operations: Vec<Operation>,
+}
+
+impl Path {
+    /// Its item in either dialect. `write` makes the dialect's own part of an operation, and may add to the operation's parameters.
+    pub fn item(&self, tag: &str, parameter: fn(&Parameter) -> Value, mut write: impl FnMut(&Operation, &mut Vec<Value>) -> Value) -> Value {
+        let shared = common(&self.operations);
+        let mut item = json!({});
+        if !shared.is_empty() {
+            item["parameters"] = shared.iter().map(parameter).collect();
+        }
+        for operation in &self.operations {
+            let mut own: Vec<&Parameter> = operation.parameters.iter().filter(|p| !shared.contains(p)).collect();
+            own.sort();
+            let mut parameters: Vec<Value> = own.into_iter().map(parameter).collect();
+            let mut out = write(operation, &mut parameters);
+            out["tags"] = json!([tag]);
+            out["operationId"] = operation.id.as_str().into();
+            if !parameters.is_empty() {
+                out["parameters"] = parameters.into();
+            }
+            if let Some(action) = operation.action {
+                out["x-kubernetes-action"] = action.into();
+            }
+            if let Some((group, version, kind)) = &operation.target {
+                out["x-kubernetes-group-version-kind"] = json!({"group": group, "version": version, "kind": kind});
+            }
+            item[operation.method] = out;
+        }
+        item
+    }
 }
 
 pub(super) const fn query(name: &'static str, kind: &'static str) -> Parameter {
@@ -158,7 +190,7 @@ pub(super) fn stream(name: &str) -> Option<Stream> {
 }
 
 /// Parameters that every operation of a path has; they are written once, on the path. Sorted by name.
-pub(super) fn common(operations: &[Operation]) -> Vec<Parameter> {
+fn common(operations: &[Operation]) -> Vec<Parameter> {
     let Some((first, rest)) = operations.split_first() else { return Vec::new() };
     let everywhere = |p: &&Parameter| rest.iter().all(|operation| operation.parameters.contains(p));
     let mut common: Vec<Parameter> = first.parameters.iter().filter(everywhere).cloned().collect();

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value, json};
 
 use super::definitions::{Definitions, Dialect};
-use super::operations::{Answer, Body, Operation, Parameter, Path, common};
+use super::operations::{Answer, Body, Operation, Parameter, Path};
 use super::paths::{self, group_words};
 use super::v3::{discovery, lower_first, patch_types, reason};
 use super::{Resource, group_version_path};
@@ -21,7 +21,7 @@ pub(super) fn render(minor: Minor, version: &str, resources: &[Resource]) -> Val
     let mut definitions = Definitions::new(minor, Dialect::V2, resources, versions);
     let mut all = Map::new();
     let mut add = |path: Path, tag: &str, definitions: &mut Definitions<'_>| {
-        all.insert(path.path.clone(), item(&path, tag, definitions));
+        all.insert(path.path.clone(), path.item(tag, parameter, |operation, parameters| write(operation, parameters, definitions)));
     };
     add(discovery("/api/", "getCoreAPIVersions", "APIVersions"), "core", &mut definitions);
     add(discovery("/apis/", "getAPIVersions", "APIGroupList"), "apis", &mut definitions);
@@ -49,19 +49,7 @@ pub(super) fn render(minor: Minor, version: &str, resources: &[Resource]) -> Val
     })
 }
 
-fn item(path: &Path, tag: &str, definitions: &mut Definitions<'_>) -> Value {
-    let shared = common(&path.operations);
-    let mut out = Map::new();
-    if !shared.is_empty() {
-        out.insert("parameters".to_owned(), shared.iter().map(parameter).collect());
-    }
-    for operation in &path.operations {
-        out.insert(operation.method.to_owned(), write(operation, &shared, tag, definitions));
-    }
-    Value::Object(out)
-}
-
-fn write(operation: &Operation, shared: &[Parameter], tag: &str, definitions: &mut Definitions<'_>) -> Value {
+fn write(operation: &Operation, parameters: &mut Vec<Value>, definitions: &mut Definitions<'_>) -> Value {
     let (schema, produces): (Value, Vec<&str>) = match &operation.answer {
         Answer::Object(definition) => (definitions.refer(definition), OBJECT_TYPES.to_vec()),
         Answer::Watchable(definition) => (definitions.refer(definition), OBJECT_TYPES.into_iter().chain(WATCH_TYPES).collect()),
@@ -79,9 +67,6 @@ fn write(operation: &Operation, shared: &[Parameter], tag: &str, definitions: &m
             (code.to_string(), response)
         })
         .collect();
-    let mut own: Vec<&Parameter> = operation.parameters.iter().filter(|p| !shared.contains(p)).collect();
-    own.sort();
-    let mut parameters: Vec<Value> = own.into_iter().map(parameter).collect();
     let mut consumes = vec!["*/*"];
     match &operation.body {
         Some(Body::Object { definition, required }) => {
@@ -98,24 +83,7 @@ fn write(operation: &Operation, shared: &[Parameter], tag: &str, definitions: &m
         }
         None => {}
     }
-    let mut out = json!({
-        "tags": [tag],
-        "operationId": operation.id,
-        "schemes": ["https"],
-        "consumes": consumes,
-        "produces": produces,
-        "responses": responses,
-    });
-    if !parameters.is_empty() {
-        out["parameters"] = parameters.into();
-    }
-    if let Some(action) = operation.action {
-        out["x-kubernetes-action"] = action.into();
-    }
-    if let Some((group, version, kind)) = &operation.target {
-        out["x-kubernetes-group-version-kind"] = json!({"group": group, "version": version, "kind": kind});
-    }
-    out
+    json!({"schemes": ["https"], "consumes": consumes, "produces": produces, "responses": responses})
 }
 
 fn parameter(parameter: &Parameter) -> Value {

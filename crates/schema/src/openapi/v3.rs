@@ -3,7 +3,7 @@
 use serde_json::{Map, Value, json};
 
 use super::definitions::{Definitions, Dialect};
-use super::operations::{Answer, Body, Operation, Parameter, Path, common};
+use super::operations::{Answer, Body, Operation, Parameter, Path};
 use super::paths::{self, group_words};
 use super::{Content, Resource, group_version_path};
 use crate::Minor;
@@ -23,7 +23,8 @@ pub(super) fn render(minor: Minor, version: &str, resources: &[Resource], conten
     }
     let mut definitions = Definitions::new(minor, Dialect::V3, resources, versions);
     let custom = matches!(content, Content::GroupVersion { group, version } if here(resources, group, version).any(Resource::is_custom));
-    let paths: Map<String, Value> = paths.into_iter().map(|p| (p.path.clone(), item(&p, &tag, custom, &mut definitions))).collect();
+    let mut item = |path: &Path| path.item(&tag, parameter, |operation, _| write(operation, custom, &mut definitions));
+    let paths: Map<String, Value> = paths.into_iter().map(|p| (p.path.clone(), item(&p))).collect();
     if custom {
         return json!({
             "openapi": "3.0.0",
@@ -94,39 +95,13 @@ pub(super) fn lower_first(words: &str) -> String {
     }
 }
 
-fn item(path: &Path, tag: &str, custom: bool, definitions: &mut Definitions<'_>) -> Value {
-    let shared = common(&path.operations);
+fn write(operation: &Operation, custom: bool, definitions: &mut Definitions<'_>) -> Value {
     let mut out = Map::new();
-    if !shared.is_empty() {
-        out.insert("parameters".to_owned(), shared.iter().map(parameter).collect());
-    }
-    for operation in &path.operations {
-        out.insert(operation.method.to_owned(), write(operation, &shared, tag, custom, definitions));
-    }
-    Value::Object(out)
-}
-
-fn write(operation: &Operation, shared: &[Parameter], tag: &str, custom: bool, definitions: &mut Definitions<'_>) -> Value {
-    let mut out = Map::new();
-    out.insert("tags".to_owned(), json!([tag]));
-    out.insert("operationId".to_owned(), operation.id.as_str().into());
-    let mut own: Vec<&Parameter> = operation.parameters.iter().filter(|p| !shared.contains(p)).collect();
-    own.sort();
-    if !own.is_empty() {
-        out.insert("parameters".to_owned(), own.into_iter().map(parameter).collect());
-    }
     if let Some(body) = &operation.body {
         out.insert("requestBody".to_owned(), request_body(body, custom, definitions));
     }
     let responses = operation.codes.iter().map(|code| (code.to_string(), response(*code, &operation.answer, custom, definitions)));
     out.insert("responses".to_owned(), Value::Object(responses.collect()));
-    if let Some(action) = operation.action {
-        out.insert("x-kubernetes-action".to_owned(), action.into());
-    }
-    if let Some((group, version, kind)) = &operation.target {
-        let target = json!({"group": group, "version": version, "kind": kind});
-        out.insert("x-kubernetes-group-version-kind".to_owned(), target);
-    }
     Value::Object(out)
 }
 
