@@ -86,35 +86,28 @@ pub fn pod_spec(spec: &mut PodSpec) {
     spec.ephemeral_containers.iter_mut().flatten().for_each(ephemeral_container);
 }
 
-fn container(container: &mut Container) {
-    or_text(&mut container.image_pull_policy, pull_policy(text(&container.image)));
-    or_text(&mut container.termination_message_path, "/dev/termination-log");
-    or_text(&mut container.termination_message_policy, "File");
-    container.resources.get_or_insert_default();
-    for port in container.ports.iter_mut().flatten() {
-        or_text(&mut port.protocol, "TCP");
-    }
-    container.env.iter_mut().flatten().for_each(env);
-    for probe in [&mut container.liveness_probe, &mut container.readiness_probe, &mut container.startup_probe] {
-        self::probe(probe);
-    }
-    lifecycle(&mut container.lifecycle);
+/// The two types have the same fields.
+macro_rules! container_defaults {
+    ($name:ident, $type:ty) => {
+        fn $name(container: &mut $type) {
+            or_text(&mut container.image_pull_policy, pull_policy(text(&container.image)));
+            or_text(&mut container.termination_message_path, "/dev/termination-log");
+            or_text(&mut container.termination_message_policy, "File");
+            container.resources.get_or_insert_default();
+            for port in container.ports.iter_mut().flatten() {
+                or_text(&mut port.protocol, "TCP");
+            }
+            container.env.iter_mut().flatten().for_each(env);
+            for probe in [&mut container.liveness_probe, &mut container.readiness_probe, &mut container.startup_probe] {
+                self::probe(probe);
+            }
+            lifecycle(&mut container.lifecycle);
+        }
+    };
 }
 
-fn ephemeral_container(container: &mut EphemeralContainer) {
-    or_text(&mut container.image_pull_policy, pull_policy(text(&container.image)));
-    or_text(&mut container.termination_message_path, "/dev/termination-log");
-    or_text(&mut container.termination_message_policy, "File");
-    container.resources.get_or_insert_default();
-    for port in container.ports.iter_mut().flatten() {
-        or_text(&mut port.protocol, "TCP");
-    }
-    container.env.iter_mut().flatten().for_each(env);
-    for probe in [&mut container.liveness_probe, &mut container.readiness_probe, &mut container.startup_probe] {
-        self::probe(probe);
-    }
-    lifecycle(&mut container.lifecycle);
-}
+container_defaults!(container, Container);
+container_defaults!(ephemeral_container, EphemeralContainer);
 
 /// An image without a tag, or with the tag `latest`, may change under its name.
 fn pull_policy(image: &str) -> &'static str {
