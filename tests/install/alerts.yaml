@@ -153,11 +153,13 @@ tests:
       - {series: 'wheelhouse_fleet_cluster_fault_seconds{cluster="c", condition="Progressing", reason="MembersChanging"}', values: 30+60x40}
       - {series: 'wheelhouse_fleet_cluster_fault_seconds{cluster="c", condition="Ready", reason="RestoreFailed"}', values: 30+60x40}
       - {series: 'wheelhouse_fleet_cluster_fault_seconds{cluster="c", condition="Archived", reason="Missing"}', values: 30+60x40}
+      - {series: 'wheelhouse_fleet_cluster_fault_seconds{cluster="c", condition="ControllersHeld", reason="Runaway"}', values: _x10 30+60x30}
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 4m, exp_samples: []}
       - expr: count without (alertstate, severity, job) (ALERTS{alertstate="firing"})
         eval_time: 31m
         exp_samples:
+          - {labels: '{alertname="WheelhouseControllersHeld", cluster="c", reason="Runaway"}', value: 1}
           - {labels: '{alertname="WheelhouseClusterNotPlaced", cluster="c", reason="NoHost"}', value: 1}
           - {labels: '{alertname="WheelhouseClusterDegraded", cluster="c", reason="ReplicaDown"}', value: 1}
           - {labels: '{alertname="WheelhouseClusterDeletionStuck", cluster="c", reason="LastUpload"}', value: 1}

@@ -25,7 +25,7 @@ const IMPURE: &[&str] = &["tokio", "hyper", "tonic", "rocksdb", "rustls", "openr
 /// Lower may not depend on higher. Crates of one layer may depend on each other where cargo allows it.
 const LAYERS: &[(u8, &[&str])] = &[
     (0, &["wheelhouse-features", "wheelhouse-base", "wheelhouse-schema", "wheelhouse-meta", "wheelhouse-cel", "wheelhouse-history"]),
-    (0, &["wheelhouse-test-support", "wheelhouse-heap"]),
+    (0, &["wheelhouse-test-support", "wheelhouse-heap", "wheelhouse-allocator"]),
     (1, &["wheelhouse-kinds", "wheelhouse-pki", "wheelhouse-access", "wheelhouse-mvcc", "wheelhouse-etcd-file", "wheelhouse-tenant-types"]),
     (2, &["wheelhouse-runtime", "wheelhouse-client", "wheelhouse-store", "wheelhouse-rocks", "wheelhouse-net", "wheelhouse-streaming"]),
     (3, &["wheelhouse-replication", "wheelhouse-archive", "wheelhouse-etcd", "wheelhouse-controllers", "wheelhouse-tenant-client"]),

@@ -7,6 +7,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::{Context, Poll};
 
+use crate::room;
+
 thread_local! {
     /// Without a destructor, because registering one allocates.
     static CURRENT: ManuallyDrop<Cell<Option<Account>>> = const { ManuallyDrop::new(Cell::new(None)) };
@@ -39,13 +41,22 @@ impl Account {
         replace(Some(self.clone()));
     }
 
-    pub(crate) fn add(&self, bytes: usize) {
+    /// For the allocator, before it allocates. This is where a thread [halts](crate::halt_beyond).
+    pub fn add(&self, bytes: usize) {
+        room::take(bytes);
         self.0.fetch_add(bytes, Ordering::Relaxed);
     }
 
-    pub(crate) fn subtract(&self, bytes: usize) {
+    /// For the allocator, when it frees.
+    pub fn subtract(&self, bytes: usize) {
+        room::give_back(bytes);
         self.0.fetch_sub(bytes, Ordering::Relaxed);
     }
+}
+
+/// Calls `work` without an account. It is for what all clusters share, and the first one to need it builds.
+pub fn uncharged<T>(work: impl FnOnce() -> T) -> T {
+    swapped(&mut None, work)
 }
 
 /// A future whose polls are charged to an account, or to none.

@@ -9,13 +9,10 @@
 //! jemalloc's own figures do not serve. Its counters per thread drift without bound, because memory changes hands: a request allocates a proposal,
 //! and the disk's writer frees it. An arena per cluster would keep partly filled pages of every size class, more than a small cluster holds.
 //!
-//! Accounts stay at 0 in a program whose global allocator is not [`Metered`].
+//! Accounts stay at 0 in a program whose global allocator is not that of `wheelhouse-allocator`.
 
 mod account;
-mod allocator;
 mod room;
-mod sampling;
 
-pub use account::{Account, Charged};
-pub use allocator::Metered;
+pub use account::{Account, Charged, uncharged};
 pub use room::halt_beyond;

@@ -7,6 +7,7 @@
 //! | [`lanes`] | Those tasks | Running them on threads of a lower priority |
 //! | `headroom` | All lanes of a saturated machine | Pausing them while a quiet neighbour works |
 //! | `overrun` | One poll that does not return | Lowering its thread's priority from a timer |
+//! | [`watchdog`] | A controller that runs away | Reporting it, so that the host can hold its cluster |
 //!
 //! None of them refuses work. Memory has its own [budgets](crate::budget).
 
@@ -15,3 +16,4 @@ pub mod cpu_time;
 mod headroom;
 pub mod lanes;
 mod overrun;
+pub mod watchdog;

@@ -43,7 +43,7 @@ pub mod trace_context;
 mod weak_table;
 
 pub use certificate_files::CertificateFiles;
-pub use fairness::{cpu, cpu_time, lanes};
+pub use fairness::{cpu, cpu_time, lanes, watchdog};
 pub use first_bytes::first_bytes;
 pub use gather::Gather;
 pub use metrics::Metrics;

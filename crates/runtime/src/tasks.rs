@@ -3,6 +3,7 @@
 //! A [`Tasks`] belongs to whoever spawned into it (the process, one cluster's replica, one connection listener). Stopping it asks every task to
 //! end, waits a while, then aborts what is left; dropping it aborts at once. So a deleted cluster leaves no task behind.
 //! A task that panics is logged with its name and does not take others with it.
+//! The tasks' memory is charged to the account that was current when the group was made, whoever spawns them.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -12,9 +13,10 @@ use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 use tracing::Instrument;
+use wheelhouse_heap::{Account, Charged};
 
 use crate::boxed::BoxFuture;
-use crate::cpu_time::{CpuBudget, meter_with};
+use crate::cpu_time::{CpuBudget, meter_boxed};
 use crate::shutdown::{Stop, StopHandle, stop_pair};
 
 /// Finished tasks are forgotten once this many handles are held, so that a listener may spawn for ever.
@@ -27,6 +29,7 @@ pub struct Tasks(Arc<Inner>, Option<Handle>);
 struct Inner {
     owner: String,
     budget: Option<CpuBudget>,
+    memory: Option<Account>,
     handle: StopHandle,
     stop: Stop,
     running: Arc<AtomicUsize>,
@@ -42,7 +45,8 @@ impl Tasks {
     /// A group whose tasks are charged to `budget`, except those that are spawned through [`on`](Self::on).
     pub fn with_budget(owner: impl Into<String>, budget: Option<CpuBudget>) -> Self {
         let (handle, stop) = stop_pair();
-        Self(Arc::new(Inner { owner: owner.into(), budget, handle, stop, running: Arc::default(), tasks: Mutex::default() }), None)
+        let memory = Account::current();
+        Self(Arc::new(Inner { owner: owner.into(), budget, memory, handle, stop, running: Arc::default(), tasks: Mutex::default() }), None)
     }
 
     /// The same group, but spawning on `runtime` instead of the caller's runtime.
@@ -53,6 +57,10 @@ impl Tasks {
 
     pub fn budget(&self) -> Option<CpuBudget> {
         self.0.budget.clone()
+    }
+
+    pub fn memory(&self) -> Option<Account> {
+        self.0.memory.clone()
     }
 
     /// What the tasks watch.
@@ -88,7 +96,7 @@ impl Tasks {
         let span = tracing::info_span!(parent: None, "task", owner = %self.0.owner, name);
         let running = Counted::new(Arc::clone(&self.0.running));
         let _entered = self.1.as_ref().map(Handle::enter);
-        let work = meter_with(budget, work.instrument(span));
+        let work = meter_boxed(budget, Charged::new(self.memory(), Box::pin(work.instrument(span))));
         let task = tokio::spawn(async move {
             let _running = running;
             work.await;

@@ -3,7 +3,7 @@
 use wheelhouse_host::config::{Cli, Command};
 
 #[global_allocator]
-static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
+static ALLOCATOR: wheelhouse_allocator::Metered = wheelhouse_allocator::Metered;
 
 fn main() -> anyhow::Result<()> {
     let cli: Cli = wheelhouse::parse();

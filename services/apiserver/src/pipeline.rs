@@ -143,7 +143,7 @@ impl ApiServer {
             drain_body(&parts, body).await;
         }
         let answer = answered.unwrap_or_else(|panic| {
-            tracing::error!(path = %info.path, panic = panic_text(&*panic), "a request panicked");
+            tracing::error!(path = %info.path, panic = wheelhouse_runtime::watchdog::panic_message(&*panic), "a request panicked");
             trail.seen().has_panicked = true;
             Err(Status::internal_error("the request could not be served").into())
         });
@@ -562,8 +562,4 @@ async fn drain_body(parts: &request::Parts, body: ProxyBody) {
         let rest: ProxyBody = Limited::new(body, MAX_DRAINED).boxed_unsync();
         let _ = tokio::time::timeout(DRAIN_TIME, rest.collect()).await;
     }
-}
-
-fn panic_text(panic: &(dyn std::any::Any + Send)) -> &str {
-    panic.downcast_ref::<&str>().copied().or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("")
 }

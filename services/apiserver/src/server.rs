@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use wheelhouse_access::authn::cluster_token::TokenKey;
 use wheelhouse_base::{Clock, SystemClock, Timestamp};
+use wheelhouse_heap::uncharged;
 use wheelhouse_kinds::registry::{Profile, Registry};
 use wheelhouse_maintenance::backup::Past;
 use wheelhouse_maintenance::scrape::Source;
@@ -89,11 +90,11 @@ impl Shared {
         if minor == self.catalogue.minor() {
             return &self.catalogue;
         }
-        self.catalogues[minor.index()].get_or_init(|| Arc::new(Catalogue::new(Registry::of(Profile::Tenant, minor))))
+        self.catalogues[minor.index()].get_or_init(|| uncharged(|| Arc::new(Catalogue::new(Registry::of(Profile::Tenant, minor)))))
     }
 
     pub(crate) fn documents_of(&self, minor: Minor) -> &Documents {
-        self.documents[minor.index()].get_or_init(|| Documents::new(self.catalogue_of(minor)))
+        self.documents[minor.index()].get_or_init(|| uncharged(|| Documents::new(self.catalogue_of(minor))))
     }
 }
 

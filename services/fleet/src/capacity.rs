@@ -31,6 +31,9 @@ pub struct Machine {
     pub memory_expected_bytes: u64,
     /// The sum of the replicas' reservations.
     pub memory_reserved_bytes: u64,
+    /// The tenant's replica that holds the most memory.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub largest: Option<Largest>,
     pub disk_bytes: u64,
     pub disk_free_bytes: u64,
     /// The process's average since its previous heartbeat.
@@ -39,6 +42,14 @@ pub struct Machine {
     /// The builds of `wheelhouse-node` that it offers. `None` until it has read them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub agents: Option<Vec<AgentBuild>>,
+}
+
+/// A replica, with its measured memory.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Largest {
+    pub cluster: wheelhouse_base::ClusterId,
+    pub memory_bytes: u64,
 }
 
 impl Machine {

@@ -172,7 +172,8 @@ async fn begin(mut stream: TcpStream, serving: &Serving, base_domain: &str) -> i
         Service::Etcd => served.etcd.tls().map_err(io::Error::other)?,
     };
     let budget_for = |certificate: Option<&[u8]>| budget_of_client(served.connection_cpu.get(), certificate).or_else(|| served.tasks.budget());
-    let handshake = meter_with(budget_for(None), async { tokio::time::timeout(TLS_TIMEOUT, hello.into_stream(tls)).await });
+    let handshake = Box::pin(async { tokio::time::timeout(TLS_TIMEOUT, hello.into_stream(tls)).await });
+    let handshake = meter_with(budget_for(None), wheelhouse_heap::Charged::new(served.tasks.memory(), handshake));
     let store = &served.etcd.store;
     let stream = served.handshakes.run(client.ip(), handshake).await??;
     let certificates: Vec<Vec<u8>> = stream.get_ref().1.peer_certificates().unwrap_or_default().iter().map(|c| c.as_ref().to_vec()).collect();

@@ -64,6 +64,7 @@ use crate::plan::{Action, Assigned, Place, Stored, plan};
 use crate::registration::Vitals;
 use crate::replica::{Replica, ReplicaError};
 use crate::routes::Routes;
+use crate::runaways::Runaways;
 use crate::system::SystemTransport;
 
 /// Replicas that are started or stopped at the same time; each is disk reads and a few keys' worth of CPU.
@@ -103,6 +104,7 @@ pub struct Host {
     /// Tasks of the process.
     pub background: Tasks,
     pub memory: Memory,
+    pub(crate) runaways: Runaways,
     pub backups: Option<Backups>,
     pub egress: Egress,
     /// Where clusters run that are over their CPU budget.
@@ -225,6 +227,7 @@ impl Host {
             accounts,
             service,
             memory: Memory::new(flags.memory_limit_mib.map_or_else(memory::measure::limit, |mib| mib << 20), directory.clone()),
+            runaways: Runaways::load(directory.clone()),
             directory,
             file,
             keys,
@@ -273,7 +276,7 @@ impl Host {
 
     pub fn registry_of(&self, cluster: &ClusterId, minor: Minor) -> Arc<Registry> {
         let Profiled { registries, shared } = self.profiled(cluster);
-        Arc::clone(registries[minor.index()].get_or_init(|| Arc::new(shared.catalogue_of(minor).registry.clone())))
+        Arc::clone(registries[minor.index()].get_or_init(|| wheelhouse_heap::uncharged(|| Arc::new(shared.catalogue_of(minor).registry.clone()))))
     }
 
     /// Keys for new clusters, made ahead.

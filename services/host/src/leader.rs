@@ -1,11 +1,13 @@
 //! What runs where a cluster's leader is, for the length of one leadership.
 
 use std::hash::{BuildHasher, RandomState};
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use futures::FutureExt;
 use k8s_openapi::api::coordination::v1::Lease;
 use serde_json::{Value, json};
 use wheelhouse_apiserver::{InProcess, bootstrap as kubernetes};
@@ -21,6 +23,7 @@ use wheelhouse_fleet::census::Census;
 use wheelhouse_fleet::effects::FleetEffects;
 use wheelhouse_fleet::names::{BUNDLE_KEY, BUNDLE_TYPE, CLUSTER_LABEL, bundle_name};
 use wheelhouse_fleet::{notifications, unattended};
+use wheelhouse_heap::Charged;
 use wheelhouse_kinds::autoscaling::horizontalpodautoscaler::reconcile::AutoscalerWithPeriod;
 use wheelhouse_kinds::core::node::reconcile::NodeIpamController;
 use wheelhouse_kinds::fleet::cluster::Member;
@@ -33,6 +36,7 @@ use wheelhouse_kinds::time::micro_time;
 use wheelhouse_kinds::view::View;
 use wheelhouse_mvcc::Fence;
 use wheelhouse_runtime::Metrics;
+use wheelhouse_runtime::watchdog::{Failure, Subject, panic_message};
 use wheelhouse_scheduler::{Scheduler, SchedulerMetrics};
 use wheelhouse_schema::Minor;
 use wheelhouse_store::Store;
@@ -42,10 +46,15 @@ use crate::limited_signing::LimitedSigning;
 use crate::replica::Replica;
 use crate::replica::metrics::metered_transport;
 use crate::replica::upgrade::Upgrader;
+use crate::runaways::hold;
+use crate::runaways::strike::Strike;
 
 /// Between attempts at the first objects, doubling up to the second: a failure here is a lost leadership, or a full disk, which may last.
 const RETRY: Duration = Duration::from_millis(200);
 const RETRY_AT_MOST: Duration = Duration::from_secs(10);
+
+/// Before controllers that have panicked start again.
+const AFTER_PANIC: Duration = Duration::from_secs(1);
 
 /// Delay before a new leader of an existing cluster checks the bootstrap objects and writes its Leases: a minimum and a spread. That takes about
 /// 70 requests per cluster, which must not compete with the elections after a host failed.
@@ -141,7 +150,7 @@ impl LeaderContext {
                 // Controllers of another minor would drop the fields that they do not know.
                 let Ok(minor) = self.replica.server.minor() else { return std::future::pending().await };
                 tokio::select! {
-                    () = self.control(held, minor) => return,
+                    () = self.control_when_allowed(held, minor) => return,
                     () = self.replica.until_minor_differs(minor) => {}
                     _ = settings.wait_for(|settings| parameters(settings) != started_with) => {}
                     _ = orders.wait_for(|orders| orders.held != held || orders.additional_pod_cidrs != ranges) => {}
@@ -167,6 +176,38 @@ impl LeaderContext {
             }
             tokio::time::sleep(pause).await;
             pause = Backoff { first: RETRY, max: RETRY_AT_MOST }.after(pause);
+        }
+    }
+
+    /// Runs [`control`](Self::control), except while the cluster waits for memory or has run away. Starts it again after a panic.
+    async fn control_when_allowed(&self, held: bool, minor: Minor) {
+        let (cluster, store) = (&self.replica.id.cluster, &self.replica.store);
+        let mut waiting = self.replica.memory.waiting.subscribe();
+        let changed = |strike: Option<&Strike>| {
+            match strike {
+                Some(strike) => tracing::error!(%cluster, cause = strike.cause, "the cluster ran away twice; holding its controllers"),
+                None => tracing::info!(%cluster, "the cause has changed; starting the held controllers"),
+            }
+            self.host.report_now();
+        };
+        while waiting.wait_for(Option::is_none).await.is_ok() {
+            self.host.runaways.until_stored(cluster).await;
+            let revision = hold::until_released(store, changed).await;
+            let controlling = Charged::new(Some(self.replica.memory.controllers.clone()), Box::pin(self.control(held, minor)));
+            let panic = tokio::select! {
+                biased;
+                _ = waiting.wait_for(Option::is_some) => continue,
+                () = hold::until_held(store, revision) => continue,
+                ended = AssertUnwindSafe(controlling).catch_unwind() => match ended {
+                    Ok(()) => return,
+                    Err(panic) => Failure::Panicked(panic_message(&*panic).to_owned()),
+                },
+            };
+            if !self.is_system() {
+                let subject = Subject { controller: "a controller or the scheduler", revision: store.applied_revision(), ..Subject::default() };
+                self.host.runaways.add(cluster, Strike::of_controller(store, &subject, &panic));
+            }
+            tokio::time::sleep(AFTER_PANIC).await;
         }
     }
 

@@ -42,6 +42,7 @@ pub mod registration;
 pub mod replica;
 pub mod report;
 pub mod routes;
+mod runaways;
 pub mod service_settings;
 pub mod store_only;
 pub mod system;

@@ -1,6 +1,7 @@
 //! `run`: everything wired together, and taken apart in order.
 
 mod consensus_runtime;
+mod supervisor;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -167,7 +168,7 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     tasks.spawn_until_stopped("old-requests", old_requests::expire(host.directory.path("audit")));
     tasks.spawn("disk-space", Arc::clone(&host).watch_disk(tasks.stop_signal()));
     tasks.spawn("disk-health", disk_health::watch(Arc::clone(&host), Arc::clone(&witness), flags.disk_thresholds(), tasks.stop_signal()));
-    tasks.spawn("memory", memory::guard(Arc::clone(&host), tasks.stop_signal()));
+    let _supervisor = supervisor::start(Arc::clone(&host), flags.drain()).context("failed to start the memory guard")?;
     tasks.spawn("histories", memory::histories::pack(Arc::clone(&host), tasks.stop_signal()));
     tasks.spawn("huge-pages", memory::huge_pages::follow(Arc::clone(&host), tasks.stop_signal()));
     tasks.spawn("write-buffers", memory::write_buffers::release(Arc::clone(&host), tasks.stop_signal()));

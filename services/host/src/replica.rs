@@ -8,6 +8,7 @@
 
 mod backup;
 pub(crate) mod limits;
+pub(crate) mod memory;
 pub(crate) mod metrics;
 mod standby;
 mod storage;
@@ -29,6 +30,7 @@ use wheelhouse_apiserver::{ApiServer, Config, Credentials, NodeAccess, NodeNetwo
 use wheelhouse_audit_leader::ReplicaAudit;
 use wheelhouse_backup::{ReplicaBackup, has_first_objects, upload_last_changes};
 use wheelhouse_base::{Clock, ReplicaId, SystemClock, Term};
+use wheelhouse_heap::Charged;
 use wheelhouse_kinds::fleet::ControlPlaneReplica;
 use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
 use wheelhouse_kinds::fleet::cluster::settings::table::RESERVED_MEMORY;
@@ -43,6 +45,7 @@ use wheelhouse_schema::Minor;
 use wheelhouse_store::Store;
 
 use self::limits::Meters;
+use self::memory::ReplicaMemory;
 use self::unload::Residency;
 use self::upgrade::Versions;
 use crate::clients::Served;
@@ -123,6 +126,7 @@ pub struct Replica {
     /// False for a suspended cluster, whose store runs only to move a replica.
     pub serves: bool,
     pub(crate) meters: Meters,
+    pub(crate) memory: Arc<ReplicaMemory>,
     pub(crate) backup: Arc<ReplicaBackup>,
     pub(crate) audit: Arc<ReplicaAudit>,
     pub(crate) residency: Residency,
@@ -158,7 +162,8 @@ impl Replica {
         let services = service_network(spec)?;
         let key = data_key(&bundle);
         let store = host.groups.start(wheelhouse_replication::ReplicaSpec { cluster: id.cluster.clone(), replica: id.replica, key, start }).await?;
-        match Self::around(host, file, bundle, store.clone(), services).await {
+        let memory = Arc::new(ReplicaMemory::new(store.memory().clone()));
+        match Charged::new(Some(memory.requests.clone()), Box::pin(Self::around(host, file, bundle, store.clone(), services, memory))).await {
             Ok(replica) => Ok(replica),
             Err(error) => {
                 host.groups.stop(&id).await;
@@ -173,6 +178,7 @@ impl Replica {
         bundle: ClusterBundle,
         store: ReplicatedStore,
         services: ServiceNetwork,
+        memory: Arc<ReplicaMemory>,
     ) -> Result<Arc<Self>, ReplicaError> {
         let (id, spec) = (store.id().clone(), file.spec.clone());
         let clock: Arc<dyn Clock> = Arc::new(SystemClock);
@@ -256,6 +262,7 @@ impl Replica {
             state: told,
             serves,
             meters,
+            memory,
             backup,
             audit,
             residency: Residency::default(),
@@ -444,7 +451,7 @@ async fn watch_over(host: Arc<Host>, replica: Arc<Replica>, state: watch::Sender
         }
         if now.here && leading.is_none() {
             replica.meters.cpu.iter().for_each(|budget| budget.excuse_from_pauses(TAKEOVER));
-            let tasks = Tasks::with_budget(format!("{} leader", replica.id), replica.tasks.budget());
+            let tasks = replica.memory.backups.charge(|| Tasks::with_budget(format!("{} leader", replica.id), replica.tasks.budget()));
             replica.audit.lead(now.term, &tasks);
             let context = LeaderContext { host: Arc::clone(&host), replica: Arc::clone(&replica), term: now.term };
             if replica.serves {

@@ -11,7 +11,7 @@ use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_client::{Client, ClientError, PatchKind};
 use wheelhouse_fleet::cluster::{restore_patch, upgrade_patch};
 use wheelhouse_kinds::fleet::cluster::upgrade::UpgradeStatus;
-use wheelhouse_kinds::fleet::conditions::{self, READY, Reading, reason};
+use wheelhouse_kinds::fleet::conditions::{self, CONTROLLERS_HELD, READY, Reading, WITHIN_LIMITS, reason};
 use wheelhouse_kinds::fleet::control_plane_replica::{ReplicaStatus, Role};
 use wheelhouse_kinds::fleet::limits::Usage;
 use wheelhouse_kinds::fleet::{GROUP, SYSTEM_NAMESPACE, VERSION};
@@ -45,6 +45,10 @@ struct Report {
     revision: u64,
     usage: Vec<Usage>,
     low_memory: bool,
+    /// How the replica gives way on a full host.
+    memory_notice: Option<String>,
+    /// On the leader: why the cluster's controllers are held.
+    hold: Option<String>,
     backup: BackupReport,
     /// `None` leaves the last report in place.
     version: Option<Applied>,
@@ -74,7 +78,8 @@ impl Stored {
 impl Report {
     /// Of a replica that does not run.
     fn stopped(told: Told) -> Self {
-        Self { told, revision: 0, usage: Vec::new(), low_memory: false, backup: BackupReport::default(), version: None, upgrade: None, stored: None }
+        let (memory_notice, hold, backup) = Default::default();
+        Self { told, revision: 0, usage: Vec::new(), low_memory: false, memory_notice, hold, backup, version: None, upgrade: None, stored: None }
     }
 
     fn replaces(&self, (old, written_at): &(Self, Instant)) -> bool {
@@ -82,7 +87,8 @@ impl Report {
         // Before a cluster stops, the fleet compares the revisions that were reported under its last order.
         let is_awaited = !self.backup.archiving.serves() && (self.revision != old.revision || written_at.elapsed() >= USAGE_INTERVAL / 2);
         let is_version_due = self.version != old.version || self.upgrade != old.upgrade;
-        is_usage_due || is_awaited || is_version_due || self.told != old.told || self.low_memory != old.low_memory || self.backup != old.backup
+        let is_restraint_due = (self.low_memory, &self.memory_notice, &self.hold) != (old.low_memory, &old.memory_notice, &old.hold);
+        is_usage_due || is_awaited || is_version_due || is_restraint_due || self.told != old.told || self.backup != old.backup
     }
 }
 
@@ -115,16 +121,21 @@ async fn round(host: &Host, written: &mut Written) -> usize {
         let state = replica.state.borrow().clone();
         let is_leader = state.role == Role::Leader;
         let told = Told::State(state, is_leader.then(|| replica.stored_bytes()));
-        let (usage, low_memory) = (replica.usage(is_leader), is_leader && replica.store.is_at_memory_ceiling());
+        let (mut usage, low_memory) = (replica.usage(is_leader), is_leader && replica.store.is_at_memory_ceiling());
+        usage.push(replica.memory_usage(host.memory.limit()));
+        let waits = |held| format!("a host is short of memory, and this cluster took {held} of it, so its controllers and requests wait there");
+        let memory_notice = replica.memory.waiting.borrow().map(waits);
+        let hold = if is_leader { replica.hold() } else { None };
         let revision = replica.store.outline().revision();
         let backup = replica.backup.report(is_leader, revision);
         // In this order, so that a success is never reported with the version from before it.
         let upgrade = replica.versions.order().filter(|_| is_leader);
         let version = replica.versions.applied();
-        now.insert(name, Report { told, revision, usage, low_memory, backup, version, upgrade, stored: None });
+        now.insert(name, Report { told, revision, usage, low_memory, memory_notice, hold, backup, version, upgrade, stored: None });
     }
     for (name, cause) in host.faulted() {
-        now.insert(name, Report::stopped(Told::State(State { fault: Some(cause), ..State::default() }, None)));
+        let memory_notice = host.memory.stop_notice(&name);
+        now.insert(name, Report { memory_notice, ..Report::stopped(Told::State(State { fault: Some(cause), ..State::default() }, None)) });
     }
     for (name, why) in host.lost() {
         now.insert(name, Report::stopped(Told::Lost(why)));
@@ -211,8 +222,11 @@ fn status_patch(report: &Report, old: ReplicaStatus, generation: i64) -> Value {
     };
     let reading = Reading { kind: READY, status: Some(ready), reason: why, message };
     let volumes = report.backup.volumes.as_ref().map(wheelhouse_backup::volumes::Health::reading);
-    status.conditions.retain(|condition| condition.type_ != conditions::VOLUMES_COPIED || volumes.is_some());
-    for reading in [reading, report.backup.archiving.reading()].into_iter().chain(volumes) {
+    let memory = report.memory_notice.clone().map(|message| Reading { kind: WITHIN_LIMITS, status: Some(false), reason: reason::LOW_MEMORY, message });
+    let hold = report.hold.clone().map(|message| Reading { kind: CONTROLLERS_HELD, status: Some(true), reason: reason::RUNAWAY, message });
+    let optional = [(conditions::VOLUMES_COPIED, volumes), (WITHIN_LIMITS, memory), (CONTROLLERS_HELD, hold)];
+    status.conditions.retain(|condition| optional.iter().all(|(kind, reading)| condition.type_ != *kind || reading.is_some()));
+    for reading in [reading, report.backup.archiving.reading()].into_iter().chain(optional.into_iter().filter_map(|(_, reading)| reading)) {
         conditions::set(&mut status.conditions, reading, generation, SystemClock.now());
     }
     // These fields are replaced as a whole, also by an empty value, which the struct leaves out.

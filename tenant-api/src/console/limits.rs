@@ -38,6 +38,7 @@ fn describe(name: &str) -> (&str, &'static str) {
         Some(Limit::Handshakes) => ("TLS handshakes", "New ones wait."),
         Some(Limit::Cpu) => ("CPU", "Other clusters go first; idle cores are still used."),
         None if name == Usage::STORED_BYTES => ("Stored objects", "Writes that add data are refused."),
+        None if name == Usage::MEMORY_BYTES => ("Memory of a replica", "On a full host, the cluster with the most waits, and then stops."),
         None => (name, ""),
     }
 }

@@ -4,7 +4,7 @@ use axum::extract::{Path, Query};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
-use wheelhouse_kinds::fleet::conditions::{VOLUMES_COPIED, WITHIN_LIMITS, WITHIN_QUOTA};
+use wheelhouse_kinds::fleet::conditions::{CONTROLLERS_HELD, VOLUMES_COPIED, WITHIN_LIMITS, WITHIN_QUOTA};
 use wheelhouse_kinds::fleet::limits::Limit;
 use wheelhouse_kinds::fleet::{Cluster, NodeGroup, Role};
 use wheelhouse_tenant_types::{Cluster as PublicCluster, ClusterState};
@@ -183,6 +183,9 @@ fn issues(cluster: &PublicCluster, contents: &Contents, groups: &[NodeGroup]) ->
     }
     for limit in cluster.conditions.iter().filter(|found| [WITHIN_QUOTA, WITHIN_LIMITS].contains(&found.type_.as_str()) && found.status == "False") {
         add(Health::Failing, "Limit reached".into(), limit.message.clone(), "#limits".into());
+    }
+    if let Some(hold) = cluster.conditions.iter().find(|found| found.type_ == CONTROLLERS_HELD) {
+        add(Health::Failing, "Controllers held".into(), hold.message.clone(), "#conditions".into());
     }
     for group in groups {
         if let Some(blocker) = node_groups::blockers(group).into_iter().next() {

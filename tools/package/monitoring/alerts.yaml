@@ -260,6 +260,13 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.cluster }} has been moving a replica for an hour."
           runbook_url: file:///usr/share/doc/wheelhouse/docs/operator/alerts.md#wheelhouseclustermovestuck
+      - alert: WheelhouseControllersHeld
+        expr: max by (cluster, tenant, name, reason) (max_over_time(wheelhouse_fleet_cluster_fault_seconds{condition="ControllersHeld"}[1m]))
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} has run away twice, so its controllers are held."
+          runbook_url: file:///usr/share/doc/wheelhouse/docs/operator/alerts.md#wheelhousecontrollersheld
       - alert: WheelhouseRestoreStuck
         expr: max by (cluster, tenant, name, reason) (max_over_time(wheelhouse_fleet_cluster_fault_seconds{reason=~"Restoring|RestoreFailed"}[1m]))
         for: 30m

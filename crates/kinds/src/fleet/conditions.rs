@@ -16,6 +16,8 @@ pub const PLACED: &str = "Placed";
 pub const WITHIN_QUOTA: &str = "WithinQuota";
 /// No limit refuses the cluster's requests. Present only from 80 % of one, or while a host is too short of memory for the cluster to grow.
 pub const WITHIN_LIMITS: &str = "WithinLimits";
+/// The cluster's controllers and scheduler do not run, because they have run away twice. Present only while that is so.
+pub const CONTROLLERS_HELD: &str = "ControllersHeld";
 /// A host is short of memory and takes no new replicas. Present only while it is.
 pub const MEMORY_PRESSURE: &str = "MemoryPressure";
 
@@ -87,6 +89,8 @@ pub mod reason {
     pub const LIMIT_REACHED: &str = "LimitReached";
     /// A host is short of memory.
     pub const LOW_MEMORY: &str = "LowMemory";
+    /// A controller panicked, did not return, or took its host's memory; the message says which.
+    pub const RUNAWAY: &str = "Runaway";
     /// The replica serves requests.
     pub const SERVING: &str = "Serving";
     /// The replica stopped over an error of its own; the message says which.

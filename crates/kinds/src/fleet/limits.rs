@@ -189,6 +189,9 @@ impl Usage {
     /// The name for the cluster's objects, whose limit is `spec.storageQuotaBytes`.
     pub const STORED_BYTES: &str = "storedBytes";
 
+    /// The name for a replica's measured memory, whose limit is that of its whole host.
+    pub const MEMORY_BYTES: &str = "memoryBytes";
+
     pub fn of(limit: Limit, used: u64, value: u64) -> Self {
         Self { name: limit.name().to_owned(), used, limit: value }
     }

@@ -21,6 +21,7 @@ use std::time::Duration;
 use rustix::time::{ClockId, clock_gettime};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
+use wheelhouse_heap::{Account, Charged};
 
 use super::headroom::RecentWork;
 use crate::boxed::BoxFuture;
@@ -44,6 +45,9 @@ thread_local! {
     /// The thread's CPU time after its last long poll.
     static THREAD_TIME: Cell<u64> = const { Cell::new(0) };
 }
+
+/// A task's future, which takes its memory account along when it moves.
+type Work<T> = Charged<BoxFuture<'static, T>>;
 
 /// One cluster's CPU time on this host. Clones share it.
 #[derive(Clone)]
@@ -117,7 +121,16 @@ impl CpuBudget {
         Duration::from_nanos(self.0.used.load(Ordering::Relaxed))
     }
 
-    async fn follow<T: Send + 'static>(self, mut work: BoxFuture<'static, T>) -> T {
+    /// Whether both budgets belong to the same replica.
+    pub fn has_same_owner(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.0.cluster, &other.0.cluster)
+    }
+
+    pub(crate) fn lanes(&self) -> &Arc<Lanes> {
+        &self.0.lanes
+    }
+
+    async fn follow<T: Send + 'static>(self, mut work: Work<T>) -> T {
         loop {
             let (budget, place) = (self.clone(), self.place(self.0.lanes.now()));
             let stay = budget.stay(place, work);
@@ -130,7 +143,7 @@ impl CpuBudget {
     }
 
     /// Polls `work` until it finishes or the cluster no longer belongs at `place`.
-    async fn stay<T>(self, place: Place, mut work: BoxFuture<'static, T>) -> Stay<T> {
+    async fn stay<T>(self, place: Place, mut work: Work<T>) -> Stay<T> {
         let output = poll_fn(|cx| {
             let mut began = self.0.lanes.now();
             if self.place(began) != place {
@@ -147,7 +160,7 @@ impl CpuBudget {
             };
             let polled = {
                 let _outer = Outer(CURRENT.replace(Some(self.clone())));
-                work.as_mut().poll(cx)
+                Pin::new(&mut work).poll(cx)
             };
             let now = self.0.lanes.now();
             self.charge(now, cpu_time_of_poll(now - began));
@@ -211,34 +224,35 @@ impl CpuBudget {
     }
 }
 
-/// Charges `work` to the budget of the calling task, if that has one. Wrap every future that a cluster's task spawns in this: a plain spawn is
+/// Charges `work` to the budget and the memory account of the calling task. Wrap every future that a cluster's task spawns in this: a plain spawn is
 /// not charged and never leaves the runtime that it started on.
 pub fn inherit<F>(work: F) -> impl Future<Output = F::Output> + Send
 where
     F: Future<Output: Send + 'static> + Send + 'static,
 {
-    meter_with(CURRENT.with_borrow(Clone::clone), work)
+    meter_with(current(), work)
 }
 
 /// Runs `work` wherever the budget says, and charges its polls; without a budget, runs it as it is. Dropping the result cancels `work`, also in a lane.
+/// Its memory goes to the caller's account.
 pub fn meter_with<F>(budget: Option<CpuBudget>, work: F) -> impl Future<Output = F::Output> + Send
 where
     F: Future<Output: Send + 'static> + Send + 'static,
 {
-    meter_boxed(budget, Box::pin(work))
+    meter_boxed(budget, Charged::new(Account::current(), Box::pin(work)))
 }
 
 /// The result's type depends only on `T`, so that tokio's task code is compiled once for each output.
-async fn meter_boxed<T: Send + 'static>(budget: Option<CpuBudget>, work: BoxFuture<'static, T>) -> T {
+pub(crate) async fn meter_boxed<T: Send + 'static>(budget: Option<CpuBudget>, work: Work<T>) -> T {
     match budget {
         Some(budget) => budget.follow(work).await,
         None => work.await,
     }
 }
 
-/// The lanes of the calling task's budget, if it has one.
-pub(crate) fn current_lanes() -> Option<Arc<Lanes>> {
-    CURRENT.with_borrow(|budget| budget.as_ref().map(|budget| Arc::clone(&budget.0.lanes)))
+/// The budget of the calling task, if it has one.
+pub(crate) fn current() -> Option<CpuBudget> {
+    CURRENT.with_borrow(Clone::clone)
 }
 
 /// Counts a poll in [`Ledger::polls_in_lane`].
@@ -259,7 +273,7 @@ impl Drop for InLane<'_> {
 
 enum Stay<T> {
     Finished(T),
-    MustMove(BoxFuture<'static, T>),
+    MustMove(Work<T>),
 }
 
 /// Restores [`CURRENT`], also after a panic.

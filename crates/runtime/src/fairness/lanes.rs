@@ -18,6 +18,7 @@ use tokio::runtime::{Builder, Handle, Runtime};
 
 use super::headroom::Headroom;
 use super::overrun;
+use super::watchdog::Watchdog;
 
 /// Further busy clusters share lanes. Each lane starts at its first use and has one worker per core.
 pub(crate) const LANES: usize = 8;
@@ -57,6 +58,7 @@ pub struct Lanes {
     pub(crate) nice: i32,
     pub(crate) may_raise_priority: bool,
     pub(crate) headroom: Headroom,
+    pub watchdog: Watchdog,
     epoch: Instant,
     closed: AtomicBool,
     /// Each poll in a lane holds this for reading.
@@ -98,6 +100,7 @@ impl Lanes {
             nice: getpriority_process(None).unwrap_or(0) + NICE_OFFSET,
             may_raise_priority: overrun::may_raise_priority(),
             headroom: Headroom::new(cores()),
+            watchdog: Watchdog::default(),
             epoch: Instant::now(),
             closed: AtomicBool::new(false),
             polls: RwLock::new(()),

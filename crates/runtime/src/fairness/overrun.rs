@@ -25,7 +25,7 @@ const HELD_BACK_OFFSET: i32 = 10;
 
 /// Calls `work`, which must have left the runtime's worker so that timers run meanwhile.
 pub(crate) fn demote_if_long<T>(work: impl FnOnce() -> T) -> T {
-    let Some(lanes) = cpu_time::current_lanes().filter(|lanes| lanes.may_raise_priority) else { return work() };
+    let Some(lanes) = cpu_time::current().map(|budget| Arc::clone(budget.lanes())).filter(|lanes| lanes.may_raise_priority) else { return work() };
     let poll = Arc::new(Mutex::new(Poll::Short));
     let usual = lanes.nice_at(lanes::current());
     let timer = lanes.shared().clone().spawn(demote(lanes, rustix::thread::gettid(), Arc::clone(&poll)));

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use flate2::Compression;
 use http::header::{CONTENT_ENCODING, HeaderMap, HeaderValue};
 use parking_lot::Mutex;
+use wheelhouse_heap::uncharged;
 use wheelhouse_schema::openapi::Document;
 
 use super::{has_tag, hashed};
@@ -30,7 +31,7 @@ impl Gzipped {
             return hashed(content_type, json, hash, headers);
         }
         let slot = self.by_hash.lock().entry(hash.clone()).or_default().clone();
-        let gzipped = slot.get_or_init(|| gzip::join([&deflate(json)]));
+        let gzipped = slot.get_or_init(|| uncharged(|| gzip::join([&deflate(json)])));
         hashed(content_type, gzipped, hash, headers).with_header(CONTENT_ENCODING, HeaderValue::from_static("gzip"))
     }
 }

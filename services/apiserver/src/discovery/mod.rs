@@ -18,6 +18,7 @@ use http::header::{ETAG, HeaderName, HeaderValue, IF_NONE_MATCH};
 use http::{StatusCode, header};
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Value, json};
+use wheelhouse_heap::uncharged;
 use wheelhouse_kinds::registry::Entry;
 use wheelhouse_kinds::{Group, Scope};
 use wheelhouse_meta::Status;
@@ -145,7 +146,7 @@ impl Documents {
             let media_type = |clause: &str| clause.split(';').next().unwrap_or("").trim().to_owned();
             let protobuf = media::accept(headers).split(',').any(|clause| openapi::V2_PROTOBUF_ACCEPTED.contains(&media_type(clause).as_str()));
             let (content_type, document) =
-                if protobuf { (openapi::V2_PROTOBUF_CONTENT_TYPE, self.openapi.v2_protobuf()) } else { (JSON, self.openapi.v2()) };
+                uncharged(|| if protobuf { (openapi::V2_PROTOBUF_CONTENT_TYPE, self.openapi.v2_protobuf()) } else { (JSON, self.openapi.v2()) });
             let aggregated = others.swagger.as_ref().map(|addition| Deflated::new(addition, protobuf));
             let mut additions = custom.openapi_v2(&self.openapi, protobuf).await;
             additions.extend(&aggregated);
@@ -155,7 +156,7 @@ impl Documents {
             return Some(self.swagger.reply(&self.openapi, &additions, protobuf, headers));
         }
         if path == "/openapi/v3" {
-            let document = self.openapi.index();
+            let document = uncharged(|| self.openapi.index());
             let more: Vec<(String, Value)> = others.index.iter().cloned().chain(custom.openapi_index(&self.openapi)).collect();
             if more.is_empty() {
                 return Some(hashed(JSON, &document.json, &document.hash, headers));
@@ -164,7 +165,7 @@ impl Documents {
             return Some(hashed(JSON, &index, &digest(&index), headers));
         }
         let below = path.strip_prefix("/openapi/v3/")?;
-        let (mut reply, hash) = match self.openapi.v3(below) {
+        let (mut reply, hash) = match uncharged(|| self.openapi.v3(below)) {
             Some(builtin) => (self.gzipped.reply(JSON, builtin, headers), builtin.hash.clone()),
             None => {
                 let document = custom.openapi_v3(below, &self.openapi, |hash| has_tag(headers, hash)).await?;

@@ -7,6 +7,7 @@ use std::sync::OnceLock;
 
 use bytes::Bytes;
 use http::header::{CONTENT_ENCODING, HeaderMap, HeaderValue};
+use wheelhouse_heap::uncharged;
 use wheelhouse_schema::openapi::{Addition, Documents, V2_PROTOBUF_CONTENT_TYPE};
 
 use super::gzipped::deflate;
@@ -50,10 +51,10 @@ impl Swagger {
     fn parts<'a>(&'a self, builtin: &Documents, additions: &[&'a Deflated], protobuf: bool) -> Vec<&'a Part> {
         let additions = additions.iter().copied();
         if protobuf {
-            let own = self.protobuf.get_or_init(|| deflate(&builtin.v2_protobuf().json));
+            let own = self.protobuf.get_or_init(|| uncharged(|| deflate(&builtin.v2_protobuf().json)));
             return std::iter::once(own).chain(additions.map(|more| &more.definitions)).collect();
         }
-        let [head, definitions, paths] = self.json.get_or_init(|| builtin.v2_sections().map(deflate));
+        let [head, definitions, paths] = self.json.get_or_init(|| uncharged(|| builtin.v2_sections().map(deflate)));
         let mut parts = vec![head];
         parts.extend(additions.clone().rev().map(|more| &more.definitions));
         parts.push(definitions);

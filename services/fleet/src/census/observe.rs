@@ -5,7 +5,9 @@ use std::time::Duration;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use wheelhouse_base::{HostName, Timestamp};
 use wheelhouse_kinds::fleet::cluster::FINALIZER;
-use wheelhouse_kinds::fleet::conditions::{self, ARCHIVE_MISSING, ARCHIVED, DEGRADED, MEMORY_PRESSURE, PLACED, PROGRESSING, READY, reason};
+use wheelhouse_kinds::fleet::conditions::{
+    self, ARCHIVE_MISSING, ARCHIVED, CONTROLLERS_HELD, DEGRADED, MEMORY_PRESSURE, PLACED, PROGRESSING, READY, reason,
+};
 use wheelhouse_kinds::fleet::{Cluster, Host};
 use wheelhouse_kinds::time::timestamp;
 
@@ -91,6 +93,7 @@ pub(super) fn cluster(cluster: &Cluster) -> (ClusterState, Vec<Fault>) {
     if cluster.spec.suspended || find(READY).is_some_and(|ready| ready.reason == reason::SUSPENDED) {
         return (ClusterState::Suspended, faults);
     }
+    faults.extend(find(CONTROLLERS_HELD).map(|hold| Fault::of(CONTROLLERS_HELD, hold)));
     if let Some(placed) = find(PLACED).filter(|placed| placed.status == "False") {
         faults.push(Fault { suspects: cluster.spec.members.iter().map(|member| member.host.clone()).collect(), ..Fault::of(PLACED, placed) });
         // That it is not ready follows, and needs no second alert.

@@ -6,6 +6,9 @@ use wheelhouse_kinds::fleet::limits::{Limit, Usage};
 /// From here on the cluster has the condition `WithinLimits`.
 const NEAR_PERCENT: u64 = 80;
 
+/// Why a cluster is not within its limits while its leader refuses growth.
+pub(super) const NO_GROWTH: &str = "a host is short of memory, so the cluster cannot grow; delete objects or ask the operator to add hosts";
+
 /// For each limit, the report that is nearest to it.
 pub(super) fn highest<'a>(reports: impl Iterator<Item = &'a Usage>) -> Vec<Usage> {
     let mut all: Vec<Usage> = Vec::new();
@@ -21,10 +24,10 @@ pub(super) fn highest<'a>(reports: impl Iterator<Item = &'a Usage>) -> Vec<Usage
 }
 
 /// `None` while no limit that refuses requests is near. The storage quota has its own condition.
-pub(super) fn within_limits(usage: &[Usage], low_memory: bool) -> Option<Reading<'static>> {
+/// `low_memory` says how the cluster gives way on a full host.
+pub(super) fn within_limits(usage: &[Usage], low_memory: Option<&str>) -> Option<Reading<'static>> {
     let reading = |within, reason, message| Reading { kind: WITHIN_LIMITS, status: Some(within), reason, message };
-    if low_memory {
-        let message = "a host is short of memory, so the cluster cannot grow; delete objects or ask the operator to add hosts";
+    if let Some(message) = low_memory {
         return Some(reading(false, reason::LOW_MEMORY, message.to_owned()));
     }
     let refusing = usage.iter().filter(|usage| Limit::named(&usage.name).is_some_and(Limit::refuses));
@@ -40,9 +43,9 @@ mod tests {
 
     #[test]
     fn the_condition_follows_the_nearest_replica_and_only_limits_that_refuse() {
-        let state = |streams: [u64; 2], low_memory| {
+        let state = |streams: [u64; 2], low_memory: bool| {
             let reports = [Usage::of(Limit::Streams, streams[0], 100), Usage::of(Limit::Cpu, 900, 100), Usage::of(Limit::Streams, streams[1], 100)];
-            within_limits(&highest(reports.iter()), low_memory).map(|reading| (reading.status, reading.reason))
+            within_limits(&highest(reports.iter()), low_memory.then_some(NO_GROWTH)).map(|reading| (reading.status, reading.reason))
         };
         assert_eq!(state([79, 5], false), None);
         assert_eq!(state([5, 80], false), Some((Some(true), "NearLimit")));

@@ -17,6 +17,7 @@ pub mod custody;
 mod difference;
 mod founding;
 mod health;
+pub mod hold;
 mod issuer;
 mod ledger;
 mod limits;
@@ -66,6 +67,9 @@ const RETRY: Duration = Duration::from_secs(1);
 
 /// How long a host may try to restart a faulted replica before the replica is replaced.
 pub const REPLACE_FAULTED_AFTER: Duration = Duration::from_secs(5 * 60);
+
+/// How long a held cluster waits for a silent host. The end of the hold changes the Cluster, and so ends the wait.
+const WHILE_HELD: Duration = Duration::from_secs(365 * 86_400);
 
 /// What all clusters share.
 #[derive(Clone, Debug)]
@@ -243,7 +247,7 @@ impl<'a> Subject<'a> {
             last_replica_id: spec.last_replica_id,
             leader: replicas::leader(&self.replicas).map(|r| r.spec.replica_id),
             starts_small: self.cluster.is_system(),
-            gone_after: self.settings.patience.gone_after,
+            gone_after: if hold::is_held(&self.cluster) { WHILE_HELD } else { self.settings.patience.gone_after },
         };
         place(wanted, hosts, self.now)
     }

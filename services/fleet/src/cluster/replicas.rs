@@ -42,10 +42,12 @@ pub(super) fn has_failed(replica: &ControlPlaneReplica) -> bool {
 }
 
 /// When a faulted replica is replaced. Never while most members do not serve: the fault may be in every copy, and a new replica would get no data.
+/// Nor while the cluster is held.
 pub(super) fn replace_at(subject: &Subject<'_>, replica: &ControlPlaneReplica) -> Option<Timestamp> {
     let faulted = conditions::find(&replica.status.as_ref()?.conditions, READY).filter(|ready| ready.reason == reason::FAULTED)?;
     let serving = subject.replicas.iter().filter(|other| subject.serves(other)).count();
-    (serving > subject.cluster.spec.members.len() / 2).then(|| conditions::since(faulted).plus(REPLACE_FAULTED_AFTER))
+    let may_move = serving > subject.cluster.spec.members.len() / 2 && !super::hold::is_held(&subject.cluster);
+    may_move.then(|| conditions::since(faulted).plus(REPLACE_FAULTED_AFTER))
 }
 
 /// Creates, updates and deletes replica objects towards the ordered members.

@@ -55,7 +55,11 @@ pub(super) fn report(subject: &Subject<'_>, decision: &Decision, cx: &Context<'_
     conditions.retain(|condition| condition.type_ != DEGRADED || degraded.is_some());
     let quota = within_quota(&status);
     conditions.retain(|condition| condition.type_ != WITHIN_QUOTA || quota.is_some());
-    let within_limits = limits::within_limits(&status.usage, low_memory);
+    let heard = subject.replicas.iter().filter(|r| subject.is_heard(&r.spec.host) && !subject.is_suspended());
+    let giving_way = heard.filter_map(|r| conditions::find(&r.status.as_ref()?.conditions, WITHIN_LIMITS)).map(|c| c.message.as_str()).next();
+    let within_limits = limits::within_limits(&status.usage, giving_way.or(low_memory.then_some(limits::NO_GROWTH)));
+    let hold = super::hold::reading(&subject.cluster, leader.map(|leader| &**leader));
+    conditions.retain(|condition| condition.type_ != conditions::CONTROLLERS_HELD || hold.is_some());
     conditions.retain(|condition| condition.type_ != WITHIN_LIMITS || within_limits.is_some());
     conditions.retain(|condition| condition.type_ != ARCHIVED || subject.has_archive());
     let volumes = super::volume_copies::reading(subject, leader.map(|leader| &**leader));
@@ -64,7 +68,7 @@ pub(super) fn report(subject: &Subject<'_>, decision: &Decision, cx: &Context<'_
     conditions.retain(|condition| condition.type_ != super::settings::SETTINGS_APPLIED || not_applied.is_some());
     let reservation = super::settings::reservation(&subject.cluster, decision.is_overbooked);
     conditions.retain(|condition| condition.type_ != super::settings::MEMORY_RESERVED || reservation.is_some());
-    let optional = [degraded, quota, within_limits, super::archiving::archived(subject), volumes, not_applied, reservation];
+    let optional = [degraded, quota, within_limits, super::archiving::archived(subject), volumes, not_applied, reservation, hold];
     for reading in [placed, progressing, readiness].into_iter().chain(optional.into_iter().flatten()) {
         conditions::set(&mut conditions, reading, subject.cluster.generation(), subject.now);
     }
@@ -230,6 +234,9 @@ fn event(cluster: &Cluster, old: &[Condition], new: &[Condition]) -> Option<Even
     };
     if let Some(placed) = turned(PLACED).filter(|c| c.status == "False") {
         return Some(warning(cluster, &placed.reason, &placed.message));
+    }
+    if let Some(hold) = turned(conditions::CONTROLLERS_HELD) {
+        return Some(warning(cluster, &hold.reason, &hold.message));
     }
     let Some(ready) = turned(READY) else {
         let behind = [ARCHIVED, conditions::VOLUMES_COPIED].into_iter().filter_map(turned).find(|backup| backup.status == "False");

@@ -374,6 +374,7 @@ fn suspended_cluster_runs_its_stores_only_while_a_replica_moves() {
 }
 
 mod every_field;
+mod hold;
 mod hosts;
 mod restores;
 mod upgrades;

@@ -24,7 +24,7 @@ use wheelhouse_kinds::reconciler::Context;
 use wheelhouse_kinds::view::{Key, View};
 
 use super::ledger::{Arrival, Claim, Intake, Ledger, Urgency};
-use super::{Settings, Subject, founding, replicas, restores};
+use super::{Settings, Subject, founding, hold, replicas, restores};
 use crate::capacity::{REPLICA_BYTES, SMALL_CLUSTER_BYTES};
 use crate::facts;
 use crate::placement::{HostFacts, Placement};
@@ -109,7 +109,7 @@ pub(super) fn decide(subject: &Subject<'_>, ledger: &mut Ledger, has_turn: bool)
         let overbooked = members.iter().find(|member| !ledger.can_reserve(&member.host, 0, subject.view));
         is_overbooked = overbooked.is_some();
         // One replica at a time, and only if a host has room for it.
-        if let Some(member) = overbooked.filter(|_| best.members == *members && quorum.is_whole(members)) {
+        if let Some(member) = overbooked.filter(|_| best.members == *members && quorum.is_whole(members) && !hold::is_held(cluster)) {
             let moved = counted_placement(subject, ledger, true, Some(&member.host));
             best = if moved.missing.is_none() { moved } else { best };
         }

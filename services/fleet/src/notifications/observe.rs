@@ -5,7 +5,7 @@ use std::time::Duration;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::fleet::cluster::settings::table::EXPIRES_AT;
-use wheelhouse_kinds::fleet::conditions::{self, ARCHIVED, DEGRADED, READY, WITHIN_LIMITS, WITHIN_QUOTA, reason};
+use wheelhouse_kinds::fleet::conditions::{self, ARCHIVED, CONTROLLERS_HELD, DEGRADED, READY, WITHIN_LIMITS, WITHIN_QUOTA, reason};
 use wheelhouse_kinds::fleet::node_group::reason::{CLUSTER_NOT_READY, CLUSTER_UNREACHABLE};
 use wheelhouse_kinds::fleet::{ApiKey, Cluster, NodeGroup};
 use wheelhouse_kinds::time::{api_time, timestamp};
@@ -34,6 +34,7 @@ pub(super) enum Kind {
     ClusterDown,
     NoSpareReplica,
     NearLimit,
+    ControllersHeld,
     ArchiveBehind,
     VolumeCopyBehind,
     NodeGroupBlocked,
@@ -65,10 +66,11 @@ pub(super) struct Observation {
 }
 
 impl Kind {
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::ClusterDown,
         Self::NoSpareReplica,
         Self::NearLimit,
+        Self::ControllersHeld,
         Self::ArchiveBehind,
         Self::VolumeCopyBehind,
         Self::NodeGroupBlocked,
@@ -83,6 +85,7 @@ impl Kind {
             Self::ClusterDown => "ClusterDown",
             Self::NoSpareReplica => "NoSpareReplica",
             Self::NearLimit => "NearLimit",
+            Self::ControllersHeld => CONTROLLERS_HELD,
             Self::ArchiveBehind => "ArchiveBehind",
             Self::VolumeCopyBehind => "VolumeCopyBehind",
             Self::NodeGroupBlocked => "NodeGroupBlocked",
@@ -118,7 +121,7 @@ impl Kind {
 
     /// How long the problem must last before it fires.
     pub fn hold(self) -> Duration {
-        if self == Self::KeyExpiring || self.is_of_setting() { Duration::ZERO } else { HOLD }
+        if matches!(self, Self::KeyExpiring | Self::ControllersHeld) || self.is_of_setting() { Duration::ZERO } else { HOLD }
     }
 
     /// Whether it tells of something that a setting makes the service do. It is sent again when its message changes.
@@ -196,6 +199,9 @@ impl Kind {
         }
         if cluster.spec.suspended || ready.reason == reason::SUSPENDED {
             return Finding::Absent("the cluster is suspended");
+        }
+        if self == Self::ControllersHeld {
+            return find(CONTROLLERS_HELD).map_or(Finding::Absent("the controllers run again"), |hold| present("is held", hold));
         }
         if ready.status != "True" {
             return if self == Self::ClusterDown && ready.reason != reason::RESTORING { present("is down", ready) } else { Finding::Unknown };

@@ -155,6 +155,9 @@ fn each_problem_of_a_cluster_follows_its_condition() {
         (Kind::VolumeCopyBehind, vec![ready, ("VolumesCopied", "False", "Behind")], (3, 3), Some(true)),
         (Kind::VolumeCopyBehind, vec![ready, ("VolumesCopied", "Unknown", "AwaitingCopy")], (3, 3), None),
         (Kind::VolumeCopyBehind, vec![ready, ("VolumesCopied", "True", "Copied")], (3, 3), Some(false)),
+        (Kind::ControllersHeld, vec![ready, ("ControllersHeld", "True", "Runaway")], (3, 3), Some(true)),
+        (Kind::ControllersHeld, vec![down, ("ControllersHeld", "True", "Runaway")], (1, 3), Some(true)),
+        (Kind::ControllersHeld, vec![ready], (3, 3), Some(false)),
         (Kind::VolumeCopyBehind, vec![ready], (3, 3), Some(false)),
     ];
     for (kind, conditions, voters, expected) in cases {

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use rustix::time::{ClockId, clock_gettime};
 use wheelhouse_base::Timestamp;
 use wheelhouse_client::kubeconfig::Connection;
-use wheelhouse_fleet::capacity::{Machine, REPLICA_BYTES, SMALL_CLUSTER_BYTES};
+use wheelhouse_fleet::capacity::{Largest, Machine, REPLICA_BYTES};
 use wheelhouse_pki::{CertificateInfo, certificates_from_pem};
 use wheelhouse_rocks::HostDisk;
 use wheelhouse_runtime::metrics::Counter;
@@ -41,6 +41,7 @@ impl Gauge {
             memory_limit_bytes: host.memory.limit(),
             memory_expected_bytes: expected_bytes(host).saturating_add(unused),
             memory_reserved_bytes: reserved,
+            largest: largest(host),
             disk_bytes,
             disk_free_bytes,
             cpu_millicores: u64::try_from(millicores).unwrap_or(0),
@@ -53,8 +54,14 @@ impl Gauge {
 /// See [`Machine::memory_expected_bytes`].
 fn expected_bytes(host: &Host) -> u64 {
     let tenants = host.running().into_values().filter(|replica| !replica.id.cluster.is_system());
-    let loaded = tenants.map(|replica| replica.store.snapshot_if_loaded().map_or(0, |state| state.memory().live));
-    loaded.map(|bytes| SMALL_CLUSTER_BYTES.saturating_sub(bytes) * (REPLICA_BYTES / SMALL_CLUSTER_BYTES)).sum()
+    tenants.map(|replica| REPLICA_BYTES.saturating_sub(replica.memory.measure().total())).sum()
+}
+
+fn largest(host: &Host) -> Option<Largest> {
+    let tenants = host.running().into_values().filter(|replica| !replica.id.cluster.is_system());
+    tenants
+        .map(|replica| Largest { cluster: replica.id.cluster.clone(), memory_bytes: replica.memory.measure().total() })
+        .max_by_key(|it| it.memory_bytes)
 }
 
 /// The sum of the replicas' reservations, and the part of it that they do not use.
@@ -62,7 +69,7 @@ fn reservations(host: &Host) -> (u64, u64) {
     let reserved = host.running().into_values().filter(|replica| replica.store.reserved_memory() > 0);
     reserved.fold((0, 0), |(all, unused): (u64, u64), replica| {
         let bytes = replica.store.reserved_memory();
-        let used = replica.store.snapshot_if_loaded().map_or(0, |_| replica.resting_bytes());
+        let used = replica.memory.measure().total();
         (all.saturating_add(bytes), unused.saturating_add(bytes.saturating_sub(used)))
     })
 }

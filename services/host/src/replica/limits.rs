@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use wheelhouse_base::ClusterId;
+use wheelhouse_fleet::capacity::SMALL_CLUSTER_BYTES;
 use wheelhouse_kinds::fleet::limits::{Limit, Limits, NODE_STEP, Usage};
 use wheelhouse_mvcc::KeyRange;
 use wheelhouse_runtime::cpu_time::CpuBudget;
@@ -31,8 +32,9 @@ const CPU_WINDOW: Duration = Duration::from_secs(5);
 /// The most that a cluster may have in transit while the host is short of memory.
 const LOW_MEMORY_TRANSIT: u64 = 64 << 20;
 
-/// About how much memory a parsed and compiled definition takes, as a multiple of its JSON.
-const COMPILED_FACTOR: u64 = 10;
+/// The same while the cluster waits for memory, and the watches and connections that it may open meanwhile. Enough to find the cause and mend it.
+const WAITING_TRANSIT: u64 = 8 << 20;
+const WAITING_OPENINGS: usize = 16;
 
 /// The limits that neither the store nor the API server keeps.
 pub struct Meters {
@@ -99,9 +101,12 @@ impl Replica {
         let value = |limit| in_effect(limits, limit, self.meters.nodes(), *MAX_GROWN_MILLICORES);
         self.store.set_history_limit(value(Limit::History));
         self.server.definition_limit().set(as_usize(value(Limit::Definitions)));
-        self.server.transit().set_limit(as_usize(value(Limit::Transit).min(if squeezed { LOW_MEMORY_TRANSIT } else { u64::MAX })));
-        self.server.streams().set_limit(as_usize(value(Limit::Streams)));
-        self.server.connections().set_limit(as_usize(value(Limit::Connections)));
+        let waits = self.memory.waiting.borrow().is_some();
+        let lowered = [(squeezed, LOW_MEMORY_TRANSIT), (waits, WAITING_TRANSIT)].into_iter().filter_map(|(applies, bytes)| applies.then_some(bytes));
+        self.server.transit().set_limit(as_usize(lowered.fold(value(Limit::Transit), u64::min)));
+        for (open, limit) in [(self.server.streams(), Limit::Streams), (self.server.connections(), Limit::Connections)] {
+            open.set_limit(as_usize(value(limit)).min(if waits { open.used() + WAITING_OPENINGS } else { usize::MAX }));
+        }
         self.meters.handshakes.set_limit(as_usize(value(Limit::Handshakes)));
         if let Some(cpu) = &self.meters.cpu {
             cpu.set_millicores(value(Limit::Cpu));
@@ -141,10 +146,9 @@ impl Replica {
         usage
     }
 
-    /// An estimate of the memory that this replica takes whenever it runs.
-    pub(crate) fn resting_bytes(&self) -> u64 {
-        let memory = self.store.outline().memory();
-        memory.live + memory.history + COMPILED_FACTOR * self.definition_bytes() as u64
+    /// In whole MiB, so that an idle replica has nothing to report.
+    pub(crate) fn memory_usage(&self, limit: u64) -> Usage {
+        Usage { name: Usage::MEMORY_BYTES.to_owned(), used: self.memory.measure().total() >> 20 << 20, limit }
     }
 
     /// Called before each scrape of the host's metrics.
@@ -153,6 +157,10 @@ impl Replica {
             let labels = [("cluster", self.id.cluster.as_str()), ("limit", name.as_str())];
             metrics.gauge("wheelhouse_limit", "A limit of the cluster on this host.", &labels).set(limit as f64);
             metrics.gauge("wheelhouse_limit_used", "What the cluster uses of a limit on this host.", &labels).set(used as f64);
+        }
+        for (part, bytes) in self.memory.measure().parts() {
+            let labels = [("cluster", self.id.cluster.as_str()), ("part", part)];
+            metrics.gauge("wheelhouse_cluster_memory_bytes", "Memory that the cluster's replica holds on this host.", &labels).set(bytes as f64);
         }
     }
 }
@@ -190,6 +198,8 @@ pub fn differs_much(old: &[Usage], new: &[Usage]) -> bool {
         Some(limit) if limit.refuses() => (usage.percent().min(100) / 10, usage.limit),
         // A full history is normal, and its limit grows with the stored bytes.
         Some(Limit::History) => (0, usage.limit >> 20),
+        // Each doubling, once it matters.
+        None if usage.name == Usage::MEMORY_BYTES => (u64::from((usage.used / SMALL_CLUSTER_BYTES + 1).ilog2()), usage.limit),
         _ => (usage.percent().min(100) / 100, usage.limit),
     };
     !old.iter().map(step).eq(new.iter().map(step))

@@ -58,7 +58,11 @@ pub(crate) async fn keep_ready(host: Arc<Host>, replica: Arc<Replica>) {
             // Taken out meanwhile, so that a panic cannot leave a view and an engine that disagree.
             let mut prepared = standby.take().unwrap_or_else(|| Prepared::new(host.scheduler));
             let registry = host.registry_of(&replica.id.cluster, replica.server.minor().unwrap_or_default());
-            replica.server.cpu().compute("feed", || prepared.refresh(&replica.store.snapshot(), registry)).await;
+            replica
+                .server
+                .cpu()
+                .compute("feed", || replica.memory.controllers.charge(|| prepared.refresh(&replica.store.snapshot(), registry)))
+                .await;
             *standby = Some(prepared);
         }
     }

@@ -25,6 +25,7 @@ use wheelhouse_store::{ReadError, Store};
 use crate::host::Host;
 use crate::replica::Replica;
 use crate::replica::usage::NODES_PREFIX;
+use crate::runaways::strike;
 
 /// Sweeps per period. A leader takes two sweeps to unload.
 const SWEEPS: u32 = 8;
@@ -47,6 +48,8 @@ pub(crate) struct Residency {
     stop_controllers: watch::Sender<()>,
     /// As last counted. Counting needs the records.
     definition_bytes: Mutex<usize>,
+    /// The same.
+    hold: Mutex<Option<String>>,
 }
 
 /// A time in which a replica's activity has not changed.
@@ -119,6 +122,15 @@ impl Replica {
         *bytes
     }
 
+    /// Why the cluster's controllers are held, if they are. Does not load the store.
+    pub(crate) fn hold(&self) -> Option<String> {
+        let mut hold = self.residency.hold.lock();
+        if let Some(state) = self.store.snapshot_if_loaded() {
+            *hold = strike::holding(strike::stored(&state)).map(|strike| strike.notice());
+        }
+        hold.clone()
+    }
+
     /// The API server's metrics. Does not load the store.
     pub(crate) fn server_metrics(&self) -> Metrics {
         if self.store.snapshot_if_loaded().is_some() { self.server.metrics() } else { self.server.metrics_without_store() }
@@ -129,7 +141,8 @@ impl Replica {
         if self.residency.stop_controllers.send(()).is_ok() {
             return false;
         }
-        // Both remember what cannot be counted without the records.
+        // These remember what cannot be read without the records.
+        self.hold();
         self.definition_bytes();
         self.server_metrics();
         self.server.clear_caches();

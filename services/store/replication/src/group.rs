@@ -315,6 +315,10 @@ impl Service for Group {
         self.tasks.stop_signal()
     }
 
+    fn memory(&self) -> Option<wheelhouse_heap::Account> {
+        self.tasks.memory()
+    }
+
     async fn handle(&self, from: ReplicaId, operation: Operation, body: Bytes) -> Result<Bytes, Refused> {
         let malformed = |error: wheelhouse_rocks::codec::DecodeError| {
             tracing::warn!(group = %self.id, ?operation, %error, "failed to decode a peer request");

@@ -25,10 +25,12 @@ use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use wheelhouse_base::{Revision, Term};
+use wheelhouse_heap::Account;
 use wheelhouse_mvcc::{Batch, Command, KeyValue, Outcome, Snapshot, State};
 use wheelhouse_rocks::codec::{Reader, Writer};
 use wheelhouse_rocks::{Boot, DiskError, Generation, GroupDisk, OpenGroupError, StateWrite, Undecodable};
 use wheelhouse_runtime::cpu_time::CpuBudget;
+use wheelhouse_runtime::watchdog::panic_message;
 use wheelhouse_store::WatchHub;
 
 use crate::blocking::{blocking, blocking_if_large};
@@ -78,6 +80,7 @@ pub struct Core {
     /// Held while the state is read back from disk.
     loading: Mutex<()>,
     budget: OnceLock<CpuBudget>,
+    memory: Account,
 }
 
 struct Inner {
@@ -118,11 +121,17 @@ impl Machine {
         let position = watch::Sender::new(position(applied.as_ref(), state.root().revision()));
         let inner = Inner::new(state, applied, membership, boot.generation);
         let fault = watch::Sender::new(None);
-        Ok(Self(Arc::new(Core { disk, hub, position, fault, inner: Mutex::new(inner), loading: Mutex::default(), budget: OnceLock::new() })))
+        let memory = Account::current().unwrap_or_default();
+        Ok(Self(Arc::new(Core { disk, hub, position, fault, inner: Mutex::new(inner), loading: Mutex::default(), budget: OnceLock::new(), memory })))
     }
 
     pub fn hub(&self) -> &Arc<WatchHub> {
         &self.0.hub
+    }
+
+    /// Has the state, its history and the log's entries.
+    pub fn memory(&self) -> &Account {
+        &self.0.memory
     }
 
     pub fn position(&self) -> watch::Receiver<Position> {
@@ -205,7 +214,7 @@ impl Inner {
         for command in commands {
             let state = &mut self.state;
             let applied =
-                catch_unwind(AssertUnwindSafe(|| state.apply(command, term))).map_err(|panic| format!("apply panicked: {}", panic_text(&*panic)))?;
+                catch_unwind(AssertUnwindSafe(|| state.apply(command, term))).map_err(|panic| format!("apply panicked: {}", panic_message(&*panic)))?;
             match command {
                 Command::Compact { revision } | Command::Rebase { revision } if applied.outcome == Outcome::Compacted => {
                     self.dirty.compacted = Some(*revision);
@@ -393,11 +402,6 @@ impl RaftSnapshotBuilder<TypeConfig> for Machine {
 
 fn position(applied: Option<&LogId>, revision: Revision) -> Position {
     Position { term: applied.map_or(0, term_of), next_index: applied.map_or(0, |id| id.index() + 1), revision }
-}
-
-fn panic_text(panic: &(dyn std::any::Any + Send)) -> &str {
-    let text = panic.downcast_ref::<&str>().copied();
-    text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("no message")
 }
 
 fn write_applied(applied: Option<&LogId>, membership: &StoredMembership) -> Bytes {

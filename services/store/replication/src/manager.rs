@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 use wheelhouse_base::{Clock, ClusterId, HostName, ReplicaId};
+use wheelhouse_heap::{Account, Charged};
 use wheelhouse_rocks::{DataKey, DiskError, Expect, GroupId, HostDisk, OpenGroupError};
 use wheelhouse_runtime::boxed::BoxFuture;
 use wheelhouse_runtime::ticks::tick;
@@ -164,7 +165,7 @@ impl GroupManager {
 
     /// Starts a replica. It serves reads of its old state at once, and writes as soon as its group has a leader.
     pub fn start(&self, spec: ReplicaSpec) -> BoxFuture<'_, Result<ReplicatedStore, StartError>> {
-        Box::pin(async move {
+        let starting = Box::pin(async move {
             let id = GroupId::new(spec.cluster, spec.replica);
             if self.groups.lock().contains_key(&id) {
                 return Err(StartError::AlreadyRunning(id));
@@ -209,7 +210,9 @@ impl GroupManager {
             self.groups.lock().insert(id, group.clone());
             self.peers.members_changed.store(true, Ordering::Relaxed);
             Ok(ReplicatedStore { group })
-        })
+        });
+        // The state machine and the group's tasks keep this account.
+        Box::pin(Charged::new(Some(Account::default()), starting))
     }
 
     pub fn get(&self, id: &GroupId) -> Option<ReplicatedStore> {
@@ -225,6 +228,11 @@ impl GroupManager {
     pub fn is_cut_off(&self) -> bool {
         let groups = self.all();
         !groups.is_empty() && !groups.iter().any(|group| group.has_live_quorum())
+    }
+
+    /// Whether every host that shares a group with this one is up.
+    pub fn reaches_all_peers(&self) -> bool {
+        self.all().iter().flat_map(|group| group.hosts()).all(|host| host == self.host || self.peers.alive(&host).is_some())
     }
 
     /// Stops a replica; what it holds stays on disk. A replica that does not run is stopped.

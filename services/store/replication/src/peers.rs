@@ -25,6 +25,7 @@ use parking_lot::{Mutex, RwLock};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 use wheelhouse_base::{ClusterId, HostName, ReplicaId};
+use wheelhouse_heap::{Account, Charged};
 use wheelhouse_rocks::GroupId;
 use wheelhouse_rocks::codec::{DecodeError, Reader, Writer};
 use wheelhouse_runtime::Tasks;
@@ -126,6 +127,9 @@ pub enum CallError {
 pub trait Service: Send + Sync + 'static {
     /// Resolves when the replica begins to stop.
     fn stop_signal(&self) -> wheelhouse_runtime::Stop;
+
+    /// The account for what its requests allocate, such as entries and snapshots.
+    fn memory(&self) -> Option<Account>;
 
     async fn handle(&self, from: ReplicaId, operation: Operation, body: Bytes) -> Result<Bytes, Refused>;
 }
@@ -461,7 +465,7 @@ async fn handle(peers: Weak<Peers>, host: HostName, request: Request) {
     let answer = match service {
         None => Err(Refused::NoSuchReplica),
         Some(service) => {
-            let handling = service.handle(request.route.from, request.operation, request.body);
+            let handling = Charged::new(service.memory(), service.handle(request.route.from, request.operation, request.body));
             match request.operation {
                 // A refusal would say that the command was not proposed.
                 Operation::Propose => handling.await,

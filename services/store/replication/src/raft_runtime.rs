@@ -8,6 +8,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use openraft::{AsyncRuntime, Instant as _, OptionalSend, TokioRuntime};
+use wheelhouse_heap::{Account, Charged};
 use wheelhouse_runtime::ticks;
 
 use crate::timing::TICK_SLACK;
@@ -50,7 +51,7 @@ impl AsyncRuntime for Runtime {
         T: Future + OptionalSend + 'static,
         T::Output: OptionalSend + 'static,
     {
-        TokioRuntime::spawn(future)
+        TokioRuntime::spawn(Charged::new(Account::current(), Box::pin(future)))
     }
 
     fn sleep(duration: Duration) -> Self::Sleep {

@@ -40,13 +40,16 @@ pub struct Quota {
     pub history_bytes: AtomicU64,
     /// The bytes that a host's memory ceiling does not count.
     pub reserved_bytes: AtomicU64,
+    /// A memory ceiling for this replica alone.
+    pub own_ceiling: AtomicU64,
     overdraft: Overdraft,
 }
 
 impl Quota {
     pub fn unlimited() -> Self {
         let history_bytes = AtomicU64::new(crate::trim::HISTORY_BYTES);
-        Self { bytes: AtomicU64::new(u64::MAX), history_bytes, reserved_bytes: AtomicU64::new(0), overdraft: Overdraft::default() }
+        let [bytes, own_ceiling] = [u64::MAX; 2].map(AtomicU64::new);
+        Self { bytes, history_bytes, reserved_bytes: AtomicU64::new(0), own_ceiling, overdraft: Overdraft::default() }
     }
 
     pub fn set(&self, bytes: u64) {
@@ -105,7 +108,7 @@ impl Group {
         } else {
             own
         };
-        lowest.saturating_add(self.quota.reserved_bytes.load(Ordering::Relaxed))
+        lowest.saturating_add(self.quota.reserved_bytes.load(Ordering::Relaxed)).min(self.quota.own_ceiling.load(Ordering::Relaxed))
     }
 
     fn follower_pressure(&self) -> DiskPressure {

@@ -9,6 +9,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use tracing::Instrument;
 use wheelhouse_base::{ReplicaId, Revision, Term};
+use wheelhouse_heap::Account;
 use wheelhouse_mvcc::{Command, Fence, KeyRange, Outcome, Outline, Snapshot};
 use wheelhouse_rocks::GroupId;
 use wheelhouse_runtime::boxed::BoxFuture;
@@ -118,7 +119,7 @@ impl ReplicatedStore {
     /// Compresses some of the history that is older than the previous call. It blocks, and changes
     /// nothing that a reader can see.
     pub fn pack_history(&self) {
-        self.group.machine.pack_history();
+        self.memory().charge(|| self.group.machine.pack_history());
     }
 
     /// Reads an unloaded state back now. It blocks, and a failure faults the replica.
@@ -144,6 +145,16 @@ impl ReplicatedStore {
     /// Limits the bytes of live records while this replica leads. A replica starts without a quota.
     pub fn set_quota(&self, bytes: u64) {
         self.group.quota.set(bytes);
+    }
+
+    /// The memory of the records, the history and the Raft log.
+    pub fn memory(&self) -> &Account {
+        self.group.machine.memory()
+    }
+
+    /// While this replica leads, it refuses growth from `bytes` of live records on, whatever its host allows others. `None` ends that.
+    pub fn set_own_ceiling(&self, bytes: Option<u64>) {
+        self.group.quota.own_ceiling.store(bytes.unwrap_or(u64::MAX), std::sync::atomic::Ordering::Relaxed);
     }
 
     /// Raises the ceiling of a host that is short of memory by this many bytes.

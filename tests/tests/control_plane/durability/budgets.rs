@@ -41,7 +41,7 @@ pub(super) fn limit_that_an_operator_sets_is_enforced_reported_and_lifted(demo: 
     let usage = cluster["status"]["usage"].as_array().expect("the status has a usage");
     let of = |name: &str| usage.iter().find(|usage| usage["name"] == name).expect("every limit is reported");
     assert!((900_000..1 << 20).contains(&of("definitionBytes")["used"].as_u64().expect("a number")), "{usage:?}");
-    assert_eq!((usage.len(), &of("streams")["limit"], &of("connections")["limit"]), (8, &json!(100), &json!(30_000)));
+    assert_eq!((usage.len(), &of("streams")["limit"], &of("connections")["limit"]), (9, &json!(100), &json!(30_000)));
 
     demo.patch_spec(json!({"limits": {"definitionBytes": null}}));
     until_limit(demo.service, &cluster, "definitionBytes", 128 << 20);

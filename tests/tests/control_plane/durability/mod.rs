@@ -7,6 +7,7 @@ mod growth;
 mod identity;
 mod level;
 mod limits;
+mod runaways;
 mod upgrade;
 
 use wheelhouse_tests::holds;

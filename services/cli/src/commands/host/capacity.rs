@@ -6,12 +6,13 @@ use wheelhouse_kinds::fleet::Host;
 
 use crate::output::{Column, text};
 
-pub(super) const COLUMNS: [Column; 5] = [
+pub(super) const COLUMNS: [Column; 6] = [
     ("MEMORY", |host| cell(host, |m| format!("{}/{}{}", size(m.memory_bytes), size(m.memory_limit_bytes), reserved(&m)))),
     ("DISK", |host| cell(host, |m| format!("{}/{}", size(m.disk_bytes.saturating_sub(m.disk_free_bytes)), size(m.disk_bytes)))),
     ("CPU", |host| cell(host, |m| format!("{:.2}/{}", m.cpu_millicores as f64 / 1000.0, m.cpus))),
     ("ROOM", |host| text(host, "room")),
     ("VERSION", |host| cell(host, |m| m.version.replace(" (commit ", "+").replace(')', ""))),
+    ("LARGEST", |host| cell(host, |m| m.largest.map(|it| format!("{} ({})", it.cluster, size(it.memory_bytes))).unwrap_or_default())),
 ];
 
 /// Adds `machine` and `room` to each Host. Returns how many more clusters fit.
@@ -50,11 +51,12 @@ mod tests {
         let machine = json!({
             "incarnation": "new", "version": "0.2.0 (commit abc)", "memoryBytes": 200u64 << 20, "memoryLimitBytes": 8u64 << 30,
             "diskBytes": 100u64 << 30, "diskFreeBytes": 60u64 << 30, "cpuMillicores": 250, "cpus": 4,
+            "largest": {"cluster": "system", "memoryBytes": 30 << 20},
         });
         let metadata = json!({"name": "a", "annotations": {MACHINE.key: machine.to_string()}});
         let mut items = ["new", "starting"].map(|incarnation| json!({"metadata": metadata, "status": {"incarnation": incarnation}}));
         assert_eq!(add(&mut items), 0);
         let rows = items.map(|item| COLUMNS.map(|(_, show)| show(&item)));
-        assert_eq!(rows, [["200Mi/8.0Gi", "40.0Gi/100.0Gi", "0.25/4", "0", "0.2.0+abc"], ["", "", "", "0", ""]]);
+        assert_eq!(rows, [["200Mi/8.0Gi", "40.0Gi/100.0Gi", "0.25/4", "0", "0.2.0+abc", "system (30Mi)"], ["", "", "", "0", "", ""]]);
     }
 }

@@ -55,7 +55,7 @@ pub(super) fn group(cluster: &Cluster) -> Group {
     Group {
         hosts: cluster.spec.members.iter().map(|member| member.host.clone()).collect(),
         leader: cluster.status.as_ref().and_then(|status| status.leader.parse().ok()),
-        is_movable: !cluster.is_system() && is_whole(cluster),
+        is_movable: !cluster.is_system() && is_whole(cluster) && !wheelhouse_fleet::cluster::hold::is_held(cluster),
     }
 }
 

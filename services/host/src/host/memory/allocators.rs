@@ -7,6 +7,7 @@ use std::os::unix::process::CommandExt;
 use std::process::Command;
 
 use rustix::thread::disable_transparent_huge_pages;
+use tikv_jemalloc_ctl::{Access, AsName};
 
 pub(super) const JEMALLOC_VARIABLE: &str = "_RJEM_MALLOC_CONF";
 
@@ -36,6 +37,24 @@ pub fn prepare() {
         Err(error) => error,
     };
     eprintln!("warning: failed to restart with the allocators' settings; the host takes more memory, and large clusters more CPU time: {error}");
+}
+
+/// Makes jemalloc give its free pages to the kernel now.
+pub(super) fn return_free_pages() -> tikv_jemalloc_ctl::Result<()> {
+    for (key, decay) in decay_times()? {
+        key.name().write(0_isize)?;
+        key.name().write(decay)?;
+    }
+    Ok(())
+}
+
+/// For each arena that threads use: the name and the value of the milliseconds for which it keeps a free page.
+///
+/// Allocations from 8 MiB have an arena of their own, which returns its pages at once.
+pub(super) fn decay_times() -> tikv_jemalloc_ctl::Result<impl Iterator<Item = (String, isize)>> {
+    let keys = (0..tikv_jemalloc_ctl::opt::narenas::read()?).map(|arena| format!("arena.{arena}.dirty_decay_ms\0"));
+    // An arena that has not started cannot be read.
+    Ok(keys.filter_map(|key| key.name().read().ok().map(|decay| (key, decay))))
 }
 
 fn missing(is_set: impl Fn(&str) -> bool, controls_huge_pages: bool) -> Vec<(&'static str, &'static str)> {

@@ -13,7 +13,7 @@ use tikv_jemalloc_ctl::{Access, AsName};
 use wheelhouse_runtime::Stop;
 use wheelhouse_runtime::ticks::tick;
 
-use super::allocators::{JEMALLOC_SETTINGS, JEMALLOC_VARIABLE};
+use super::allocators::{JEMALLOC_SETTINGS, JEMALLOC_VARIABLE, decay_times};
 use super::measure;
 use crate::host::Host;
 
@@ -54,16 +54,10 @@ pub(crate) async fn follow(host: Arc<Host>, mut stop: Stop) {
 }
 
 /// Stops or resumes the return of free pages in the arenas that threads use. Resuming returns what has gathered, which may take a second.
-///
-/// Allocations from 8 MiB have an arena of their own, which keeps returning them.
 fn keep_free_pages(should_keep: bool) -> tikv_jemalloc_ctl::Result<()> {
     let wanted = if should_keep { NO_DECAY } else { "opt.dirty_decay_ms\0".name().read()? };
-    for arena in 0..tikv_jemalloc_ctl::opt::narenas::read()? {
-        let key = format!("arena.{arena}.dirty_decay_ms\0");
-        // An arena that has not started cannot be read.
-        if key.name().read().is_ok_and(|decay: isize| decay != wanted) {
-            key.name().write(wanted)?;
-        }
+    for (key, _) in decay_times()?.filter(|(_, decay)| *decay != wanted) {
+        key.name().write(wanted)?;
     }
     // A background thread with nothing to return sleeps without a deadline, and jemalloc then wakes it for each freed extent.
     tikv_jemalloc_ctl::background_thread::write(!should_keep)

@@ -3,10 +3,16 @@
 use wheelhouse_fleet::capacity::SMALL_CLUSTER_BYTES;
 
 /// The lowest ceiling. A new cluster stores about a third of this, and must be able to start.
-const MIN_CEILING: u64 = 1 << 20;
+pub const MIN_CEILING: u64 = 1 << 20;
 
-/// Stopping a replica with less data would free almost nothing.
+/// Stopping a replica with less would free almost nothing.
 const MIN_STOPPED: u64 = 2 << 20;
+
+/// A surge counts this many times in a replica's rank. So a cluster that has just caused the shortage goes before one that was always large.
+const SURGE_WEIGHT: u64 = 4;
+
+/// One reconcile may always take this much, which is far more than any needs on a small host.
+const MIN_ROOM: u64 = 64 << 20;
 
 /// At this percentage the ceiling has come down to [`MIN_CEILING`]. A stopped replica starts again only if the host then stays below it.
 const FULL_PERCENT: u64 = 90;
@@ -23,6 +29,8 @@ pub enum Level {
     NoNewReplicas,
     /// Clusters at the [`ceiling`] may not grow. All keep less history and less data in transit, and idle ones unload.
     NoGrowth,
+    /// The controllers and requests of the clusters that [`to_wait`] chooses wait.
+    Waiting,
     /// The largest replicas stop, and keep their data. No replica starts.
     Stopping,
 }
@@ -33,6 +41,7 @@ impl Level {
             Self::Normal => 0,
             Self::NoNewReplicas => wheelhouse_fleet::capacity::MEMORY_PRESSURE_PERCENT,
             Self::NoGrowth => 80,
+            Self::Waiting => FULL_PERCENT,
             Self::Stopping => 95,
         }
     }
@@ -40,7 +49,7 @@ impl Level {
     /// The level that follows this one when `used` of `limit` bytes are resident.
     pub fn next(self, used: u64, limit: u64) -> Self {
         let holds = |level: &Self| used >= percent_of(limit, level.start_percent() - if *level <= self { HYSTERESIS } else { 0 });
-        [Self::Stopping, Self::NoGrowth, Self::NoNewReplicas].into_iter().find(holds).unwrap_or_default()
+        [Self::Stopping, Self::Waiting, Self::NoGrowth, Self::NoNewReplicas].into_iter().find(holds).unwrap_or_default()
     }
 
     /// Like [`Level::next`]. The `unused` part of the reservations keeps new replicas away, and costs the present ones nothing.
@@ -51,27 +60,76 @@ impl Level {
     }
 }
 
+/// What one replica holds, in bytes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Standing {
+    /// Beyond its reservation.
+    pub over: u64,
+    /// For requests and controllers, and not for what it stores.
+    pub working: u64,
+    /// The part of both that is new.
+    pub surge: u64,
+}
+
+impl Standing {
+    /// The replica with the highest gives way first.
+    pub fn rank(self) -> u64 {
+        self.over + (SURGE_WEIGHT - 1) * self.surge
+    }
+
+    pub fn is_large(self) -> bool {
+        self.over >= SMALL_CLUSTER_BYTES
+    }
+
+    /// Whether the replica would be the cause if the kernel killed the process now.
+    pub fn runs_away(self, limit: u64) -> bool {
+        self.surge >= limit / 4
+    }
+}
+
+/// Less working memory than this is not worth waiting for, and less growth is no surge.
+fn significant(limit: u64) -> u64 {
+    percent_of(limit, HYSTERESIS).clamp(4 << 20, 64 << 20)
+}
+
+/// What the host uses once the surges have ended. They end when their clusters wait, so other clusters need not stop growing for them.
+pub fn without_surges(used: u64, limit: u64, replicas: impl Iterator<Item = Standing>) -> u64 {
+    used.saturating_sub(replicas.map(|replica| replica.surge).filter(|surge| *surge >= significant(limit)).sum())
+}
+
 /// The stored bytes from which a cluster may not grow. It starts at the size of the `largest` cluster and falls as memory fills.
-pub fn ceiling(used: u64, limit: u64, largest: u64) -> u64 {
+pub fn ceiling(used: u64, limit: u64, largest: u64) -> Option<u64> {
     let (start, full) = (percent_of(limit, Level::NoGrowth.start_percent()), percent_of(limit, FULL_PERCENT));
     let room = full - used.clamp(start, full);
     let scaled = u128::from(largest.max(SMALL_CLUSTER_BYTES)) * u128::from(room) / u128::from((full - start).max(1));
-    MIN_CEILING.max(scaled as u64)
+    (Level::NoGrowth.next(used, limit) >= Level::NoGrowth).then_some(MIN_CEILING.max(scaled as u64))
 }
 
-/// The replicas to stop, of those given with their bytes beyond the reservation: the largest, until they make up for the
-/// growth that [`has_grown`] waits for.
-pub fn to_stop<T>(mut replicas: Vec<(u64, T)>, limit: u64) -> Vec<T> {
-    replicas.sort_by_key(|(bytes, _)| std::cmp::Reverse(*bytes));
+/// The indexes of the replicas that wait, of those given by rank: all that surge, or else the first, if that frees anything.
+pub fn to_wait(replicas: &[Standing], limit: u64) -> Vec<usize> {
+    let surging: Vec<usize> = (0..replicas.len()).filter(|index| replicas[*index].surge >= significant(limit)).collect();
+    let is_worth_it = |first: &Standing| first.working.min(first.over) >= significant(limit);
+    if surging.is_empty() && replicas.first().is_some_and(is_worth_it) { vec![0] } else { surging }
+}
+
+/// The replicas to stop: by rank, until they make up for the growth that [`has_grown`] waits for.
+pub fn to_stop<T>(mut replicas: Vec<(Standing, T)>, limit: u64) -> Vec<T> {
+    replicas.retain(|(standing, _)| standing.over >= MIN_STOPPED);
+    replicas.sort_by_key(|(standing, _)| std::cmp::Reverse(standing.rank()));
     let (mut chosen, mut freed) = (Vec::new(), 0);
-    for (bytes, replica) in replicas {
-        if bytes < MIN_STOPPED || freed >= percent_of(limit, HYSTERESIS) {
+    for (standing, replica) in replicas {
+        if freed >= percent_of(limit, HYSTERESIS) {
             break;
         }
-        freed += bytes;
+        freed += standing.over;
         chosen.push(replica);
     }
     chosen
+}
+
+/// The bytes that one reconcile may take before it is halted: what leaves the host halfway between [`Level::NoGrowth`] and full.
+pub fn room(used: u64, limit: u64) -> u64 {
+    percent_of(limit, Level::NoGrowth.start_percent().midpoint(FULL_PERCENT)).saturating_sub(used).max(limit / 16).max(MIN_ROOM)
 }
 
 /// Whether a replica of `needed` bytes may start.
@@ -95,15 +153,49 @@ mod tests {
     const GIB: u64 = 1 << 30;
     const LIMIT: u64 = 100 * GIB;
 
+    fn standing(over_mib: u64, working_mib: u64, surge_mib: u64) -> Standing {
+        Standing { over: over_mib << 20, working: working_mib << 20, surge: surge_mib << 20 }
+    }
+
+    #[test]
+    fn a_cluster_that_stores_nothing_and_surges_gives_way_instead_of_its_neighbour() {
+        let (limit, cause, neighbour) = (400 << 20, standing(310, 309, 305), standing(6, 2, 1));
+        let lasting = without_surges(390 << 20, limit, [cause, neighbour].into_iter());
+        assert_eq!((lasting >> 20, ceiling(lasting, limit, 3 << 20)), (85, None));
+        assert_eq!(to_wait(&[cause, neighbour], limit), [0]);
+        assert_eq!(to_stop(vec![(neighbour, "neighbour"), (cause, "cause")], limit), ["cause"]);
+        assert!(cause.runs_away(limit) && !neighbour.runs_away(limit));
+    }
+
+    #[test]
+    fn a_surge_goes_before_a_cluster_that_was_always_larger() {
+        let (limit, large, surging) = (16 * GIB, standing(7000, 2000, 10), standing(5000, 4990, 4980));
+        assert_eq!(to_wait(&[large, surging], limit), [1]);
+        assert_eq!(to_stop(vec![(large, "large"), (surging, "surging")], limit), ["surging"]);
+        assert_eq!(to_stop(vec![(large, "large"), (standing(90, 80, 70), "busy")], limit), ["large"]);
+        assert!(!large.runs_away(limit));
+    }
+
+    #[test]
+    fn without_a_surge_only_the_first_waits_and_only_if_that_frees_memory_beyond_its_reservation() {
+        let waits = |first| to_wait(&[first, standing(100, 90, 0)], GIB);
+        assert_eq!([standing(500, 200, 0), standing(500, 5, 0), standing(0, 200, 0)].map(waits), [vec![0], vec![], vec![]]);
+    }
+
+    #[test]
+    fn a_reconcile_may_take_what_is_free_and_a_little_more_on_a_full_host() {
+        assert_eq!([room(20 * GIB, LIMIT), room(99 * GIB, LIMIT), room(290 << 20, 300 << 20)], [65 * GIB, LIMIT / 16, MIN_ROOM]);
+    }
+
     #[test]
     fn levels_start_at_their_percentage_and_end_a_little_below() {
         let mut level = Level::Normal;
-        let seen = [69, 70, 68, 67, 96, 93, 92, 78, 77].map(|percent| {
+        let seen = [69, 70, 68, 67, 96, 93, 92, 87, 77].map(|percent| {
             level = level.next(percent * GIB, LIMIT);
             level
         });
         let (normal, no_new, no_growth, stopping) = (Level::Normal, Level::NoNewReplicas, Level::NoGrowth, Level::Stopping);
-        assert_eq!(seen, [normal, no_new, no_new, normal, stopping, stopping, no_growth, no_growth, no_new]);
+        assert_eq!(seen, [normal, no_new, no_new, normal, stopping, stopping, Level::Waiting, no_growth, no_new]);
     }
 
     #[test]
@@ -116,8 +208,8 @@ mod tests {
     #[test]
     fn the_ceiling_catches_the_largest_cluster_first_and_small_ones_last() {
         let ceilings = [78, 80, 85, 90, 120].map(|percent| ceiling(percent * GIB, LIMIT, 8 * GIB));
-        assert_eq!(ceilings, [8 * GIB, 8 * GIB, 4 * GIB, MIN_CEILING, MIN_CEILING]);
-        assert_eq!([80, 85, 90].map(|percent| ceiling(percent * GIB, LIMIT, 12 << 20) >> 20), [16, 8, 1]);
+        assert_eq!(ceilings, [8 * GIB, 8 * GIB, 4 * GIB, MIN_CEILING, MIN_CEILING].map(Some));
+        assert_eq!([80, 85, 90].map(|percent| ceiling(percent * GIB, LIMIT, 12 << 20).unwrap() >> 20), [16, 8, 1]);
     }
 
     #[test]
@@ -127,7 +219,7 @@ mod tests {
 
     #[test]
     fn one_large_replica_stops_or_several_small_ones_but_no_empty_one() {
-        let stopped = |mib: &[u64]| to_stop(mib.iter().map(|mib| (mib << 20, *mib)).collect(), GIB);
+        let stopped = |mib: &[u64]| to_stop(mib.iter().map(|mib| (standing(*mib, 0, 0), *mib)).collect(), GIB);
         assert_eq!([stopped(&[12, 300, 40]), stopped(&[5, 12, 7, 6]), stopped(&[1, 3, 1])], [vec![300], vec![12, 7, 6], vec![3]]);
     }
 }

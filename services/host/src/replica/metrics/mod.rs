@@ -166,9 +166,8 @@ impl Replica {
             let help = "CPU time that was charged to this replica, in seconds.";
             page.total("process_cpu_seconds_total", help, used.as_secs_f64());
         }
-        let records = if self.store.snapshot_if_loaded().is_some() { self.resting_bytes() } else { 0 };
-        let help = "Memory of this replica's objects, history, definitions and requests, in bytes.";
-        metrics.gauge("process_resident_memory_bytes", help, &[]).set((records + self.server.transit().used() as u64) as f64);
+        let help = "Memory of this replica's objects, history, requests and controllers, in bytes.";
+        metrics.gauge("process_resident_memory_bytes", help, &[]).set(self.memory.measure().total() as f64);
     }
 }
 

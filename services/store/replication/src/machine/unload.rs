@@ -78,7 +78,7 @@ impl Machine {
                 return Ok(inner);
             }
             drop(inner);
-            blocking(|| self.read_back())?;
+            blocking(|| self.memory().charge(|| self.read_back()))?;
         }
     }
 

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Waker};
 
-use wheelhouse_heap::{Account, Charged, Metered, halt_beyond};
+use wheelhouse_allocator::Metered;
+use wheelhouse_heap::{Account, Charged, halt_beyond};
 
 #[global_allocator]
 static ALLOCATOR: Metered = Metered;

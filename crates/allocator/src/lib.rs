@@ -1,4 +1,4 @@
-//! The allocator: jemalloc, with a header before each charged block.
+//! The allocator behind [`wheelhouse_heap`]: jemalloc, with a header before each charged block. This is the workspace's only unsafe code.
 //!
 //! ```text
 //! plain block     | data …                   starts at a multiple of 16
@@ -8,14 +8,14 @@
 //! jemalloc aligns every block of 16 bytes or more to 16, as C demands. One bit of the address therefore says whether a block has a header, and
 //! freeing needs no table. Data that must itself be aligned to 16 or more always has a header, which may be empty.
 
-#![expect(unsafe_code, reason = "GlobalAlloc is an unsafe trait")]
+mod sampling;
 
 use std::alloc::{GlobalAlloc, Layout};
 
 use tikv_jemallocator::Jemalloc;
+use wheelhouse_heap::Account;
 
-use crate::sampling::{self, MIN_SAMPLED};
-use crate::{Account, room};
+use crate::sampling::MIN_SAMPLED;
 
 type Header = Option<Account>;
 
@@ -89,14 +89,12 @@ fn allocate(layout: Layout, header: Option<Header>, get: impl FnOnce(Layout) -> 
 
 #[inline(never)]
 fn allocate_with_header(layout: Layout, header: Header, get: impl FnOnce(Layout) -> *mut u8) -> *mut u8 {
-    let weight = header.as_ref().map_or(0, |_| sampling::weight(layout.size()));
-    room::take(weight);
+    header.iter().for_each(|account| account.add(sampling::weight(layout.size())));
     let block = outer(layout).map_or(std::ptr::null_mut(), get);
     if block.is_null() {
-        room::give_back(weight);
+        release(header, layout);
         return block;
     }
-    header.iter().for_each(|account| account.add(weight));
     // SAFETY: the block is `offset` bytes longer than the data. It is aligned to 16 at least, and `offset` is a multiple of the header's size.
     unsafe {
         let data = block.add(offset(layout));
@@ -144,9 +142,5 @@ unsafe fn reallocate_with_header(data: *mut u8, old: Layout, new: Layout, header
 }
 
 fn release(header: Header, layout: Layout) {
-    if let Some(account) = header {
-        let weight = sampling::weight(layout.size());
-        account.subtract(weight);
-        room::give_back(weight);
-    }
+    header.iter().for_each(|account| account.subtract(sampling::weight(layout.size())));
 }
