@@ -49,6 +49,11 @@ impl Resources {
         self.combine(other, |a, b| a + b);
     }
 
+    /// For the parts of one pod, whose sum would otherwise turn negative and fit anywhere. [`Resources::subtract`] does not undo it.
+    fn saturating_add(&mut self, other: &Self) {
+        self.combine(other, i64::saturating_add);
+    }
+
     pub fn subtract(&mut self, other: &Self) {
         self.combine(other, |a, b| a - b);
         self.scalar.retain(|(_, amount)| *amount != 0);
@@ -87,18 +92,18 @@ pub fn pod_requests(pod: &Pod, defaults: bool) -> Resources {
 
     let mut total = Resources::default();
     for container in &spec.containers {
-        total.add(&request(container, statuses));
+        total.saturating_add(&request(container, statuses));
     }
     let mut sidecars = Resources::default();
     let mut starting = Resources::default();
     for container in spec.init_containers.iter().flatten() {
         let mut wanted = request(container, init_statuses);
         if container.restart_policy.as_deref() == Some("Always") {
-            total.add(&wanted);
-            sidecars.add(&wanted);
+            total.saturating_add(&wanted);
+            sidecars.saturating_add(&wanted);
             wanted = sidecars.clone();
         } else {
-            wanted.add(&sidecars);
+            wanted.saturating_add(&sidecars);
         }
         starting.raise_to(&wanted);
     }
@@ -106,7 +111,7 @@ pub fn pod_requests(pod: &Pod, defaults: bool) -> Resources {
     if let Some(list) = spec.resources.as_ref().and_then(|resources| resources.requests.as_ref()) {
         override_with_pod_level(&mut total, list);
     }
-    total.add(&Resources::from_list(spec.overhead.as_ref()));
+    total.saturating_add(&Resources::from_list(spec.overhead.as_ref()));
     total
 }
 
@@ -208,5 +213,11 @@ mod tests {
         assert_eq!(total.scalar("example.com/gpu"), 3);
         total.subtract(&list("3"));
         assert_eq!(total, Resources::default());
+    }
+
+    #[test]
+    fn sum_of_huge_requests_stays_huge() {
+        let containers = ["a", "b"].map(|name| container(name, "5P", json!({})));
+        assert_eq!(requests(json!({"containers": containers})).milli_cpu, i64::MAX);
     }
 }

@@ -121,7 +121,7 @@ pub fn resolve(value: Option<&IntOrString>, total: i32, round_up: bool) -> i32 {
         Some(IntOrString::Int(number)) => *number,
         Some(IntOrString::String(text)) => {
             let percent: i64 = text.trim_end_matches('%').parse().unwrap_or(0);
-            let scaled = percent * i64::from(total);
+            let scaled = percent.saturating_mul(i64::from(total));
             let rounded = if round_up { scaled.div_euclid(100) + i64::from(scaled.rem_euclid(100) > 0) } else { scaled.div_euclid(100) };
             i32::try_from(rounded).unwrap_or(i32::MAX)
         }

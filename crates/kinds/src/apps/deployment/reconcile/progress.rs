@@ -5,7 +5,6 @@ use std::time::Duration;
 use k8s_openapi::api::apps::v1::{DeploymentCondition, DeploymentStatus, ReplicaSet, ReplicaSetStatus};
 use wheelhouse_base::Timestamp;
 
-use super::sets::wanted;
 use super::{Rollout, rolling};
 use crate::plan::{Operation, Plan};
 use crate::reconciler::Context;
@@ -75,7 +74,7 @@ pub fn update_status(rollout: &Rollout<'_>, _: &View, cx: &Context<'_>, plan: &m
         ready_replicas: some(counts.ready),
         replicas: some(counts.total),
         terminating_replicas: Some(counts.terminating),
-        unavailable_replicas: some((rollout.all().map(|set| wanted(set)).sum::<i32>() - counts.available).max(0)),
+        unavailable_replicas: some(rolling::count(rolling::total(rollout.all()) - i64::from(counts.available))),
         updated_replicas: some(counts.updated),
     };
     if status != old {

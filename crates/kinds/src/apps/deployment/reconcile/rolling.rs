@@ -24,7 +24,7 @@ fn bounds(rollout: &Rollout<'_>) -> (i32, i32) {
     if surge == 0 && unavailable == 0 { (0, 1) } else { (surge, unavailable.min(rollout.replicas)) }
 }
 
-pub fn max_surge(rollout: &Rollout<'_>) -> i32 {
+fn max_surge(rollout: &Rollout<'_>) -> i32 {
     bounds(rollout).0
 }
 
@@ -32,13 +32,27 @@ pub fn max_unavailable(rollout: &Rollout<'_>) -> i32 {
     bounds(rollout).1
 }
 
+/// `replicas + maxSurge`, as far as a count of replicas can express it.
+pub fn max_replicas(rollout: &Rollout<'_>) -> i32 {
+    rollout.replicas.saturating_add(max_surge(rollout))
+}
+
+/// The sizes of several sets together, which may exceed any one count of replicas.
+pub fn total<'a>(sets: impl IntoIterator<Item = &'a Arc<ReplicaSet>>) -> i64 {
+    sets.into_iter().map(|set| i64::from(wanted(set))).sum()
+}
+
+/// The nearest valid count of replicas.
+pub fn count(number: i64) -> i32 {
+    i32::try_from(number.max(0)).unwrap_or(i32::MAX)
+}
+
 /// How large the new set may be while the old ones are as they are. `current` is its present size.
 pub fn new_set_size(rollout: &Rollout<'_>, current: i32) -> i32 {
     if rollout.is_recreate() {
         return rollout.replicas;
     }
-    let total: i32 = rollout.old.iter().map(|set| wanted(set)).sum::<i32>() + current;
-    let room = rollout.replicas + max_surge(rollout) - total;
+    let room = count(i64::from(rollout.replicas) + i64::from(max_surge(rollout)) - total(&rollout.old) - i64::from(current));
     if room <= 0 { current } else { current + room.min(rollout.replicas - current).max(0) }
 }
 
@@ -64,14 +78,12 @@ fn available(set: &ReplicaSet) -> i32 {
 fn shrink_old(rollout: &Rollout<'_>, new: &Arc<ReplicaSet>, plan: &mut Plan) {
     // The status of a set that has just shrunk still counts the pods that it is about to delete.
     let available = |set: &ReplicaSet| available(set).min(wanted(set));
-    let old_total: i32 = rollout.old.iter().map(|set| wanted(set)).sum();
+    let old_total = total(&rollout.old);
     if old_total == 0 {
         return;
     }
-    let total = old_total + wanted(new);
     let min_available = rollout.replicas - max_unavailable(rollout);
-    let new_unavailable = wanted(new) - available(new);
-    let mut allowed = total - min_available - new_unavailable;
+    let mut allowed = count(old_total + i64::from(available(new)) - i64::from(min_available));
     if allowed <= 0 {
         return;
     }
@@ -82,10 +94,10 @@ fn shrink_old(rollout: &Rollout<'_>, new: &Arc<ReplicaSet>, plan: &mut Plan) {
         shrink(rollout, set, unhealthy, plan);
         allowed -= unhealthy;
     }
-    let all_available: i32 = rollout.all().map(|set| available(set)).sum();
-    let mut spare = all_available - min_available;
+    let all_available: i64 = rollout.all().map(|set| i64::from(available(set))).sum();
+    let mut spare = count(all_available - i64::from(min_available));
     for set in &mut old {
-        let fewer = wanted(set).min(spare.max(0)).min(available(set));
+        let fewer = wanted(set).min(spare).min(available(set));
         shrink(rollout, set, fewer, plan);
         spare -= fewer;
     }
@@ -128,9 +140,8 @@ pub fn scale_in_proportion(rollout: &Rollout<'_>, plan: &mut Plan) {
     if rollout.is_recreate() {
         return;
     }
-    let allowed = if rollout.replicas > 0 { rollout.replicas + max_surge(rollout) } else { 0 };
-    let total: i32 = active.iter().map(|set| wanted(set)).sum();
-    let mut left = allowed - total;
+    let allowed = if rollout.replicas > 0 { max_replicas(rollout) } else { 0 };
+    let mut left = i64::from(allowed) - total(active.iter().copied());
     let mut ordered = active;
     let newest_first = |set: &ReplicaSet| set.metadata.creation_timestamp.as_ref().map(|time| time.0);
     // Ties go to newer sets when growing, to older ones when shrinking.
@@ -142,32 +153,32 @@ pub fn scale_in_proportion(rollout: &Rollout<'_>, plan: &mut Plan) {
     for set in &ordered {
         let share = proportion(set, rollout, allowed, left);
         left -= share;
-        sizes.push(wanted(set) + share);
+        sizes.push(count(i64::from(wanted(set)) + share));
     }
     // What rounding left over is the largest set's.
     if let Some(first) = sizes.first_mut() {
-        *first = (*first + left).max(0);
+        *first = count(i64::from(*first) + left);
     }
     for (set, size) in ordered.into_iter().zip(sizes) {
         scale(rollout, set, size, plan);
     }
 }
 
-fn proportion(set: &ReplicaSet, rollout: &Rollout<'_>, allowed: i32, left: i32) -> i32 {
+fn proportion(set: &ReplicaSet, rollout: &Rollout<'_>, allowed: i32, left: i64) -> i64 {
     if wanted(set) == 0 || left == 0 {
         return 0;
     }
     let before = annotation(set.metadata.annotations.as_ref(), MAX_REPLICAS).and_then(|text| text.parse::<i32>().ok());
     let before =
         before.filter(|before| *before > 0).unwrap_or_else(|| rollout.deployment.status.as_ref().and_then(|s| s.replicas).unwrap_or(1).max(1));
-    let share = (f64::from(wanted(set)) * f64::from(allowed) / f64::from(before)).round() as i32 - wanted(set);
+    let share = (f64::from(wanted(set)) * f64::from(allowed) / f64::from(before)).round() as i64 - i64::from(wanted(set));
     if left > 0 { share.clamp(0, left) } else { share.clamp(left, 0) }
 }
 
 /// Sets a set's size, and in its annotations what it was sized for. The event is upstream's.
 pub fn scale(rollout: &Rollout<'_>, set: &Arc<ReplicaSet>, size: i32, plan: &mut Plan) {
     let annotations = set.metadata.annotations.as_ref();
-    let (desired, max) = (rollout.replicas.to_string(), (rollout.replicas + max_surge(rollout)).to_string());
+    let (desired, max) = (rollout.replicas.to_string(), max_replicas(rollout).to_string());
     let annotated =
         annotation(annotations, DESIRED_REPLICAS) == Some(desired.as_str()) && annotation(annotations, MAX_REPLICAS) == Some(max.as_str());
     let (from, resized) = (wanted(set), wanted(set) != size);

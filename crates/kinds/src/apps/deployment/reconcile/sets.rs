@@ -71,7 +71,7 @@ fn template_hash(deployment: &Deployment, collisions: i32) -> String {
 }
 
 fn next_revision(rollout: &Rollout<'_>) -> i64 {
-    rollout.old.iter().map(|set| revision(set)).max().unwrap_or(0) + 1
+    rollout.old.iter().map(|set| revision(set)).max().unwrap_or(0).saturating_add(1)
 }
 
 /// The annotations that a set takes over from its Deployment.
@@ -103,7 +103,7 @@ pub fn create_new(rollout: &Rollout<'_>, view: &View, cx: &Context<'_>, plan: &m
     let mut annotations = inherited(deployment);
     annotations.insert(REVISION.into(), next_revision(rollout).to_string());
     annotations.insert(DESIRED_REPLICAS.into(), rollout.replicas.to_string());
-    annotations.insert(MAX_REPLICAS.into(), (rollout.replicas + rolling::max_surge(rollout)).to_string());
+    annotations.insert(MAX_REPLICAS.into(), rolling::max_replicas(rollout).to_string());
     let object = json!({
         "apiVersion": "apps/v1", "kind": "ReplicaSet",
         "metadata": {

@@ -374,3 +374,15 @@ fn an_empty_rollout_completes_without_the_status_of_its_set() {
     let conditions = play.deployment["status"]["conditions"].as_array().unwrap();
     assert!(conditions.iter().any(|condition| condition["reason"] == "NewReplicaSetAvailable"), "{conditions:?}");
 }
+
+#[test]
+fn largest_deployment_gets_a_set_of_its_size_and_surges_beside_it() {
+    let mut play = Play::new(i32::MAX, json!({"type": "RollingUpdate", "rollingUpdate": {"maxSurge": "25%", "maxUnavailable": "25%"}}));
+    play.step();
+    play.image("two");
+    play.step();
+    let mut sizes: Vec<i64> = play.sets.values().map(|set| set["spec"]["replicas"].as_i64().unwrap()).collect();
+    sizes.sort_unstable();
+    assert_eq!(sizes, [536_870_912, 2_147_483_647]);
+    assert!(play.sets.values().all(|set| set["metadata"]["annotations"][sets::MAX_REPLICAS] == "2147483647"));
+}

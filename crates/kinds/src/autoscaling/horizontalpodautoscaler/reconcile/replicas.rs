@@ -79,7 +79,7 @@ fn request(pod: &Pod, resource: &str, container: Option<&str>) -> Result<i64, St
         return required(running.find(|one| one.name == wanted).ok_or_else(|| format!("container {wanted} not found in Pod {name}"))?);
     }
     if spec.resources.as_ref().and_then(|resources| resources.requests.as_ref()).is_none_or(BTreeMap::is_empty) {
-        return running.map(required).sum();
+        return running.map(required).try_fold(0, |total: i64, request| request.map(|request| total.saturating_add(request)));
     }
     let total = stated(&spec.resources).or_else(|| running.filter_map(|one| stated(&one.resources)).reduce(i64::saturating_add));
     let overhead = spec.overhead.as_ref().and_then(|overhead| milli(overhead.get(resource)?)).unwrap_or(0);
@@ -141,11 +141,14 @@ pub fn by_utilization(
 ) -> Result<Found, String> {
     let share = |values: &BTreeMap<String, i64>| {
         let known = values.iter().filter_map(|(name, value)| requests.get(name).map(|request| (value, request)));
-        let (used, requested) = known.fold((0, 0), |(used, requested), (value, request)| (used + value, requested + request));
+        let (used, requested) = known.fold((0, 0), |(used, requested), (value, request)| (used + i128::from(*value), requested + i128::from(*request)));
         if requested == 0 { None } else { Some(used * 100 / requested) }
     };
     let ratio = |values: &BTreeMap<String, i64>| share(values).map(|share| share as f64 / f64::from(percent));
-    let full = |name: &str| requests.get(name).copied().unwrap_or(0) * i64::from(percent.max(100)) / 100;
+    let full = |name: &str| {
+        let request = i128::from(requests.get(name).copied().unwrap_or(0));
+        i64::try_from(request * i128::from(percent.max(100)) / 100).unwrap_or(i64::MAX)
+    };
     let (replicas, measured) = damped(pods, samples, current, tolerance, is_cpu, now, &ratio, &full)?;
     let utilization = share(&measured).unwrap_or(0);
     Ok(Found { replicas, utilization: i32::try_from(utilization).unwrap_or(i32::MAX), average: average(&measured) })
@@ -167,8 +170,8 @@ pub fn by_average(
 }
 
 fn average(values: &BTreeMap<String, i64>) -> i64 {
-    let count = i64::try_from(values.len()).unwrap_or(i64::MAX).max(1);
-    values.values().sum::<i64>() / count
+    let sum: i128 = values.values().copied().map(i128::from).sum();
+    i64::try_from(sum / values.len().max(1) as i128).unwrap_or(i64::MAX)
 }
 
 /// The size, and the values of the pods that were measured and ready.
@@ -240,4 +243,14 @@ pub fn by_share(usage: i64, wanted: i64, observed: i32, tolerance: Tolerance) ->
 
 fn ceil(number: f64) -> i32 {
     number.ceil().clamp(0.0, f64::from(i32::MAX)) as i32
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn average_of_huge_values_does_not_overflow() {
+        assert_eq!(average(&BTreeMap::from([("a".to_owned(), i64::MAX), ("b".to_owned(), i64::MAX - 2)])), i64::MAX - 1);
+    }
 }
