@@ -8,7 +8,7 @@ mod owners;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use serde_json::{Value, json};
 use wheelhouse_kinds::framework::dependency::{Dependency, same_object};
-use wheelhouse_kinds::plan::{DeleteOptions, EventNote, EventType, MAX_OPERATIONS, Operation, PatchStrategy, Plan, Propagation};
+use wheelhouse_kinds::plan::{DeleteOptions, EventNote, EventType, Operation, PatchStrategy, Plan, Propagation};
 use wheelhouse_kinds::reconciler::{ANY, Context, Reconciler, Trigger};
 use wheelhouse_kinds::view::{Key, Record, View};
 
@@ -76,7 +76,7 @@ impl Reconciler for GarbageCollector {
             return Plan::default();
         }
         let has = |finalizer: &str| record.deleting() && record.finalizers().iter().any(|f| f == finalizer);
-        let mut plan = if has(ORPHAN) {
+        if has(ORPHAN) {
             orphan_dependents(record, view)
         } else if has(FOREGROUND) {
             await_dependents(record, view)
@@ -84,13 +84,7 @@ impl Reconciler for GarbageCollector {
             Plan::default()
         } else {
             collect(record, view, cx, cache)
-        };
-        if plan.operations.len() > MAX_OPERATIONS {
-            plan.operations.truncate(MAX_OPERATIONS);
-            // After a failure, the back-off or the changed dependents bring this key back.
-            plan.requeue_at = cx.failure.is_none().then_some(cx.now);
         }
-        plan
     }
 }
 
@@ -102,6 +96,9 @@ fn is_ignored(record: &Record) -> bool {
 fn orphan_dependents(owner: &Record, view: &View) -> Plan {
     let mut plan = Plan::default();
     for dependent in view.dependents(owner.uid()) {
+        if !plan.has_room(view.budget) {
+            break;
+        }
         plan.operations.push(without_owners(dependent, &[owner.uid()]));
     }
     if plan.operations.is_empty() {

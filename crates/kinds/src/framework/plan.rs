@@ -1,13 +1,16 @@
 //! What a reconciler decided, as plain data: printable, comparable, executed by one executor that has no choices left.
 
+mod budget;
+
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde::Serialize;
 use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
 
 use crate::view::{Key, ResourceName};
+pub use budget::{Budget, Spent};
 
-/// The most operations one plan may carry: upstream's burst of 500 replicas per sync. A reconciler with more to do asks to run again at once.
+/// The most operations one plan may carry: upstream's burst of 500 replicas per sync. See [`Plan::has_room`].
 pub const MAX_OPERATIONS: usize = 500;
 
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -22,6 +25,10 @@ pub struct Plan {
     pub effects: Vec<Effect>,
     /// When to look at this key again even if nothing changes.
     pub requeue_at: Option<Timestamp>,
+    /// Work was left out. The key is reconciled again at once if the plan succeeds, and with back-off if it fails.
+    pub is_cut: bool,
+    /// Kept by [`Plan::has_room`].
+    pub spent: Option<Spent>,
 }
 
 /// One request to the API server, made as the controller's own user.

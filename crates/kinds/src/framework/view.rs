@@ -25,6 +25,7 @@ use wheelhouse_base::Revision;
 use wheelhouse_meta::selector::LabelSelector;
 use wheelhouse_schema::Minor;
 
+use super::plan::Budget;
 use super::pod_facts::PodFacts;
 use super::selector_tree::hash;
 use crate::{owned, typed};
@@ -342,6 +343,8 @@ impl Record {
 /// Every object of a cluster at one revision.
 #[derive(Clone, Default)]
 pub struct View {
+    /// The size at which a plan that is made from this view stops.
+    pub budget: Budget,
     minor: Minor,
     revision: Revision,
     tables: OrdMap<ResourceName, Table>,

@@ -86,6 +86,9 @@ fn generate(pod: &Pod, entry: &PodResourceClaim, view: &View, plan: &mut Plan) -
         plan.events.push(creation_failed(pod, format!("PodResourceClaim {}: resource claim template {template_name:?} not found", entry.name)));
         return None;
     };
+    if !plan.has_room(view.budget) {
+        return None;
+    }
     let base = format!("{}-{}-", text(&pod.metadata.name), entry.name);
     let mut names = (0u32..).map(|attempt| owned::generated_name(&base, &[text(&pod.metadata.uid), &entry.name, &attempt.to_string()]));
     let name = names.find(|name| view.record(&CLAIMS, &Key::new(namespace, name.as_str())).is_none())?;

@@ -247,3 +247,14 @@ fn refused_claim_stays_out_of_the_pods_status_and_does_not_block_a_reservation()
     assert!(cluster.get(&PODS, NAMESPACE, "p")["status"]["resourceClaimStatuses"].is_null());
     assert_eq!(cluster.get(&CLAIMS, NAMESPACE, "c")["status"]["reservedFor"][0]["name"], "p");
 }
+
+#[test]
+fn claims_of_a_large_template_are_generated_in_several_plans() {
+    let mut cluster = Cluster::default();
+    let metadata = json!({"annotations": {"a": "x".repeat(230_000)}});
+    cluster.create(object("ResourceClaimTemplate", "t", json!({"metadata": metadata, "spec": claim_spec()})));
+    let entries: Vec<Value> = (0..20).map(|n| json!({"name": format!("e{n}"), "resourceClaimTemplateName": "t"})).collect();
+    cluster.create(object("Pod", "p", json!({"containers": [{"name": "c", "image": "i"}], "resourceClaims": entries})));
+    let plan = pod::reconcile(&Key::new(NAMESPACE, "p"), cluster.view(), &wheelhouse_kinds::reconciler::testing::context());
+    assert_eq!((plan.operations.iter().filter(|operation| operation.is_create()).count(), plan.is_cut), (5, true));
+}

@@ -96,6 +96,9 @@ pub fn carry_out(sync: &Sync<'_>, changes: Changes, plan: &mut Plan) {
         plan.events.push(note(sync.set, EventType::Normal, "SuccessfulDelete", format!("Deleted pod: {}", text(&pod.metadata.name))));
     }
     for node in changes.create.iter().take(MAX_CHANGES.saturating_sub(changes.delete.len())) {
+        if !plan.has_room(sync.view.budget) {
+            return;
+        }
         let object = pod(sync, node);
         let message = format!("Created pod: {}", object["metadata"]["name"].as_str().unwrap_or_default());
         plan.events.push(note(sync.set, EventType::Normal, "SuccessfulCreate", message));

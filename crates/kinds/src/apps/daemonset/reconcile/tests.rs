@@ -267,3 +267,13 @@ fn a_failed_pod_that_a_finalizer_holds_is_replaced() {
     assert_eq!(run.placed(), ["x one"]);
     assert_eq!(run.pods().len(), 2);
 }
+
+#[test]
+fn large_template_reaches_all_nodes_in_several_plans() {
+    let template = json!({"metadata": {"annotations": {"a": "x".repeat(230_000)}}});
+    let mut run = Run::new(&["a", "b", "c", "d", "e", "f", "g"], json!({"template": template}));
+    for expected in [(false, 0), (true, 5), (false, 7)] {
+        let plan = run.cluster.run(&DaemonSetController, &Key::new("a", "d"), &mut run.memory);
+        assert_eq!((plan.is_cut, run.pods().len()), expected);
+    }
+}

@@ -118,6 +118,9 @@ fn create<K: k8s_openapi::Resource>(plan: &mut Plan, set: &ReplicaSet, view: &Vi
     let base = format!("{}-", meta.name.as_deref().unwrap_or_default());
     let (uid, revision) = (meta.uid.as_deref().unwrap_or_default(), view.revision().to_string());
     for index in 0..count {
+        if !plan.has_room(view.budget) {
+            return;
+        }
         let name = generated_name(&base, &[uid, &revision, &index.to_string()]);
         let mut object = pod_from_template::<K>(template, meta, &name);
         object["metadata"]["generateName"] = json!(base);

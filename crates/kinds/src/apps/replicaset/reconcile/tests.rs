@@ -155,3 +155,12 @@ fn a_conflict_on_a_pod_is_not_reported_as_a_failed_creation() {
     let plan = ReplicaSetController.reconcile(&Key::new("a", "web"), World::new().with(&set(2)).view(), &cx, &mut ());
     assert_eq!(plan.events.iter().map(|event| event.reason.as_str()).collect::<Vec<_>>(), ["SuccessfulCreate"; 2]);
 }
+
+#[test]
+fn largest_set_plans_what_a_thousand_replicas_plan_within_the_budget() {
+    let [thousand, largest] = [1000, i32::MAX].map(|replicas| plan(&World::new().with(&set(replicas))));
+    assert_eq!(count(&thousand), count(&largest));
+    assert!(largest.is_cut && count(&largest).0 >= 100 && largest.bytes() < 5 << 18, "{:?}", count(&largest));
+    let huge = set(i32::MAX).replace(r#""image":"i""#, &format!(r#""args":["{}"]"#, "x".repeat(1 << 20)));
+    assert_eq!(count(&plan(&World::new().with(&huge))), (1, 0, 0));
+}

@@ -29,11 +29,11 @@ fn policy(sync: &Sync<'_>) -> (bool, bool) {
 }
 
 /// The claims of one pod, as they are made.
-pub fn wanted(sync: &Sync<'_>, ordinal: i32) -> Vec<Value> {
+pub fn wanted(sync: &Sync<'_>, ordinal: i32) -> impl Iterator<Item = Value> {
     let pod = identity::pod_name(sync.set, ordinal);
     let selected = sync.spec.selector.match_labels.clone().unwrap_or_default();
     let owners: Vec<Value> = if policy(sync).0 { vec![json!(reference("apps/v1", "StatefulSet", &sync.set.metadata))] } else { Vec::new() };
-    let make = |template: &PersistentVolumeClaim| {
+    let make = move |template: &PersistentVolumeClaim| {
         let mut labels = template.metadata.labels.clone().unwrap_or_default();
         labels.extend(selected.clone());
         let mut object = json!({
@@ -49,7 +49,7 @@ pub fn wanted(sync: &Sync<'_>, ordinal: i32) -> Vec<Value> {
         }
         object
     };
-    items(&sync.spec.volume_claim_templates).iter().map(make).collect()
+    items(&sync.spec.volume_claim_templates).iter().map(make)
 }
 
 fn reference(api_version: &str, kind: &str, owner: &ObjectMeta) -> OwnerReference {
@@ -85,7 +85,12 @@ pub fn fix_owners(sync: &Sync<'_>, pod: &Pod, ordinal: i32, plan: &mut Plan) {
         let Some(claim) = sync.view.get::<PersistentVolumeClaim>(text(&sync.set.metadata.namespace), &claim_name) else { continue };
         let of_set = when_deleted && !(when_scaled && condemned);
         let of_pod = when_scaled && condemned;
-        plan.operations.extend(with_owners(sync.set, pod, &claim, of_set, of_pod));
+        if let Some(operation) = with_owners(sync.set, pod, &claim, of_set, of_pod) {
+            if !plan.has_room(sync.view.budget) {
+                return;
+            }
+            plan.operations.push(operation);
+        }
     }
 }
 

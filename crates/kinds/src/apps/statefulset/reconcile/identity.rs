@@ -1,5 +1,7 @@
 //! A pod's name, number and template.
 
+use std::collections::BTreeSet;
+
 use k8s_openapi::api::apps::v1::StatefulSet;
 use serde_json::{Value, json};
 
@@ -57,7 +59,8 @@ pub fn pod(sync: &Sync<'_>, ordinal: i32) -> Value {
         let mut volumes: Vec<Value> =
             names.iter().map(|claim| json!({"name": claim, "persistentVolumeClaim": {"claimName": claims::name(claim, &name)}})).collect();
         let given = object["spec"]["volumes"].as_array().cloned().unwrap_or_default();
-        volumes.extend(given.into_iter().filter(|volume| !names.iter().any(|name| volume["name"] == name.as_str())));
+        let replaced: BTreeSet<&str> = names.iter().map(String::as_str).collect();
+        volumes.extend(given.into_iter().filter(|volume| !replaced.contains(volume["name"].as_str().unwrap_or_default())));
         object["spec"]["volumes"] = json!(volumes);
     }
     object

@@ -6,7 +6,7 @@
 //! Parallel:      all at once
 //! ```
 //!
-//! Rules: <https://kubernetes.io/docs/concepts/workloads/controllers/statefulset/>. A call makes every step that the observed state allows.
+//! Rules: <https://kubernetes.io/docs/concepts/workloads/controllers/statefulset/>. A call makes every step that the observed state and the plan's budget allow.
 
 mod claims;
 mod failure;
@@ -128,10 +128,9 @@ impl Reconciler for StatefulSetController {
         status::write(&sync, cx.now, &mut plan);
         if !deleting {
             sync.clean_up(&mut plan);
-            rollout::step(&sync, cx.now, &mut plan);
+            rollout::step(&sync, cx, &mut plan);
         }
         plan.events.extend(cx.failure.and_then(|failure| failure::event(&set, failure, &plan.operations)));
-        plan.operations.truncate(MAX_OPERATIONS);
         plan
     }
 }
@@ -168,6 +167,9 @@ impl Sync<'_> {
     }
 
     fn delete(&self, pod: &Pod, plan: &mut Plan) {
+        if !plan.has_room(self.view.budget) {
+            return;
+        }
         plan.operations.push(Operation::delete::<Pod>(&pod.metadata));
         let message = format!("Delete Pod {} in StatefulSet {} successful", text(&pod.metadata.name), text(&self.set.metadata.name));
         plan.events.push(note(self.set, EventType::Normal, "SuccessfulDelete", message));
@@ -184,7 +186,6 @@ impl Sync<'_> {
             }
             return;
         }
-        let object = identity::pod(self, ordinal);
         // A claim that an earlier pod left follows the retention policy even if this pod never becomes ready.
         // While another owner's pod has the name, the creation fails and the claim is still that pod's.
         if self.view.get::<Pod>(text(&self.set.metadata.namespace), &name).is_none() {
@@ -192,6 +193,10 @@ impl Sync<'_> {
             pod.metadata.name = Some(name.clone());
             claims::fix_owners(self, &pod, ordinal, plan);
         }
+        if !plan.has_room(self.view.budget) {
+            return;
+        }
+        let object = identity::pod(self, ordinal);
         plan.operations.push(Operation::Create { resource: PODS, namespace: text(&self.set.metadata.namespace).to_owned(), object });
         let message = format!("Create Pod {name} in StatefulSet {} successful", text(&self.set.metadata.name));
         plan.events.push(note(self.set, EventType::Normal, "SuccessfulCreate", message));
@@ -205,6 +210,7 @@ impl Sync<'_> {
             match self.view.get::<PersistentVolumeClaim>(text(&self.set.metadata.namespace), &name) {
                 Some(claim) if claims::is_stale(self, &claim) => return false,
                 Some(_) => {}
+                None if !plan.has_room(self.view.budget) => return false,
                 None => {
                     plan.operations.push(Operation::Create {
                         resource: CLAIMS,
@@ -228,7 +234,7 @@ impl Sync<'_> {
             .filter(|(label, value)| labels.get(*label) != Some(value))
             .map(|(label, value)| (label.to_owned(), json!(value)))
             .collect();
-        if !missing.is_empty() {
+        if !missing.is_empty() && plan.has_room(self.view.budget) {
             plan.operations.push(Operation::patch::<Pod>(&pod.metadata, json!({"metadata": {"labels": missing}})));
         }
     }

@@ -6,26 +6,31 @@ use std::sync::Arc;
 use k8s_openapi::api::core::v1::Pod;
 use wheelhouse_base::Timestamp;
 
-use super::{Sync, claims, identity, note};
+use super::{SETS, Sync, claims, identity, note};
 use crate::apps::controllerrevision::history::{name, revision_of};
 use crate::apps::workload::resolve;
 use crate::core::pod::state;
 use crate::plan::{EventType, Plan};
+use crate::reconciler::Context;
 use crate::validation::text;
+
+/// Missing pods that a plan tries after a refusal: the first three batches of Kubernetes' slow start.
+const PODS_AFTER_REFUSAL: usize = 7;
 
 /// Running, ready for long enough, and not on its way out. Asks to look again when time alone will make it so.
 fn is_available(sync: &Sync<'_>, pod: &Pod, now: Timestamp, plan: &mut Plan) -> bool {
     state::phase(pod) == "Running" && pod.metadata.deletion_timestamp.is_none() && state::is_available(pod, sync.min_ready(), now, plan)
 }
 
-pub fn step(sync: &Sync<'_>, now: Timestamp, plan: &mut Plan) {
+pub fn step(sync: &Sync<'_>, cx: &Context<'_>, plan: &mut Plan) {
     let ordinal = |pod: &Pod| identity::ordinal(sync.set, text(&pod.metadata.name)).unwrap_or(-1);
     let all: BTreeMap<i32, Arc<Pod>> = sync.pods.iter().map(|pod| (ordinal(pod), pod.clone())).collect();
     let (replicas, condemned): (BTreeMap<_, _>, BTreeMap<_, _>) = all.into_iter().partition(|(ordinal, _)| sync.is_in_range(*ordinal));
     let available: BTreeMap<i32, bool> =
-        replicas.iter().chain(&condemned).map(|(ordinal, pod)| (*ordinal, is_available(sync, pod, now, plan))).collect();
+        replicas.iter().chain(&condemned).map(|(ordinal, pod)| (*ordinal, is_available(sync, pod, cx.now, plan))).collect();
     let is_available = |ordinal: i32| available.get(&ordinal).copied().unwrap_or(false);
-    if fill(sync, &replicas, &is_available, plan) {
+    let was_refused = cx.failure.is_some_and(|failure| failure.is_refusal() && failure.resource != SETS);
+    if fill(sync, &replicas, &is_available, was_refused, plan) {
         return;
     }
     for (ordinal, pod) in &condemned {
@@ -40,12 +45,22 @@ pub fn step(sync: &Sync<'_>, now: Timestamp, plan: &mut Plan) {
 }
 
 /// Every number has its pod. In order, each waits for the one before. Answers whether nothing else may be done now.
-fn fill(sync: &Sync<'_>, replicas: &BTreeMap<i32, Arc<Pod>>, is_available: &impl Fn(i32) -> bool, plan: &mut Plan) -> bool {
+fn fill(sync: &Sync<'_>, replicas: &BTreeMap<i32, Arc<Pod>>, is_available: &impl Fn(i32) -> bool, was_refused: bool, plan: &mut Plan) -> bool {
     let ordered = !sync.is_parallel();
+    let mut tried = 0;
     let mut waits_for_claim = false;
     for ordinal in sync.start()..sync.start().saturating_add(sync.replicas()) {
+        if plan.is_cut {
+            return true;
+        }
         let Some(pod) = replicas.get(&ordinal) else {
+            if was_refused && tried == PODS_AFTER_REFUSAL {
+                plan.is_cut = true;
+                return true;
+            }
+            let planned = plan.operations.len();
             sync.create(ordinal, plan);
+            tried += usize::from(plan.operations.len() > planned);
             waits_for_claim |= claims::being_deleted(sync, &identity::pod_name(sync.set, ordinal)).is_some();
             if ordered {
                 return true;
@@ -82,7 +97,7 @@ fn fill(sync: &Sync<'_>, replicas: &BTreeMap<i32, Arc<Pod>>, is_available: &impl
             plan.events.push(note(sync.set, EventType::Normal, "SuccessfulUpdate", message));
         }
     }
-    waits_for_claim
+    waits_for_claim || plan.is_cut
 }
 
 /// Pods beyond the range go, from the highest; in order, one at a time and only while all others are well, unless it is the sick one.

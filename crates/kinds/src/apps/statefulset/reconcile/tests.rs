@@ -376,3 +376,26 @@ fn a_parallel_set_deletes_no_pod_while_another_waits_for_its_claim() {
     run.edit(|spec| spec["replicas"] = json!(1));
     assert_eq!(run.settle(), ["web-1"]);
 }
+
+#[test]
+fn largest_parallel_set_grows_by_a_budget_and_starts_slowly_after_a_refusal() {
+    let mut run = Run::new(json!({"replicas": i32::MAX, "podManagementPolicy": "Parallel"}));
+    run.0.refuse = Some((PODS, "exceeded quota".into()));
+    let [_revision, first, retry] = [(); 3].map(|()| run.0.run(&StatefulSetController, &Key::new("a", "web"), &mut ()));
+    assert!(first.is_cut && first.operations.len() > 50 && first.bytes() < 5 << 18, "{}", first.operations.len());
+    assert_eq!((retry.operations.iter().filter(|operation| operation.is_create()).count(), retry.is_cut), (7, true));
+    run.0.refuse = None;
+    run.edit(|spec| spec["replicas"] = json!(3));
+    assert_eq!(run.settle(), ["web-0", "web-1", "web-2"]);
+}
+
+#[test]
+fn pod_waits_for_claims_that_need_several_plans() {
+    let spec = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}});
+    let claim = |n| json!({"metadata": {"name": format!("c{n}"), "annotations": {"a": "x".repeat(230_000)}}, "spec": spec});
+    let mut run = Run::new(json!({"replicas": 1, "volumeClaimTemplates": (0..6).map(claim).collect::<Vec<_>>()}));
+    for expected in [(0, 0), (5, 0), (6, 1)] {
+        run.0.run(&StatefulSetController, &Key::new("a", "web"), &mut ());
+        assert_eq!((run.0.names(&CLAIMS, "a").len(), run.names().len()), expected);
+    }
+}

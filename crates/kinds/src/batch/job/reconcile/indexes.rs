@@ -33,6 +33,17 @@ impl Indexes {
         self.0.splice(from..to.max(from), [(first, last)]);
     }
 
+    pub fn union(&self, other: &Self) -> Self {
+        let mut intervals = [&self.0[..], &other.0[..]].concat();
+        // In order, each insertion is at the end.
+        intervals.sort_unstable();
+        let mut union = Self::default();
+        for (first, last) in intervals {
+            union.insert(first, last);
+        }
+        union
+    }
+
     pub fn contains(&self, index: u32) -> bool {
         let at = self.0.partition_point(|interval| interval.1 < index);
         self.0.get(at).is_some_and(|interval| interval.0 <= index)
@@ -47,7 +58,7 @@ impl Indexes {
     pub fn common(&self, other: &Self) -> i32 {
         let mut total = 0u64;
         for (first, last) in &self.0 {
-            let overlapping = other.0.iter().filter(|(from, to)| from <= last && to >= first);
+            let overlapping = other.0[other.0.partition_point(|(_, to)| to < first)..].iter().take_while(|(from, _)| from <= last);
             total += overlapping.map(|(from, to)| u64::from(to.min(last) - from.max(first)) + 1).sum::<u64>();
         }
         i32::try_from(total).unwrap_or(i32::MAX)
@@ -104,5 +115,12 @@ mod tests {
         assert_eq!(set.missing(5, 8), [1, 6]);
         assert!(set.contains(4) && !set.contains(6) && !set.contains(50));
         assert_eq!(set.common(&Indexes::parse("3-7,9", 100)), 4);
+    }
+
+    #[test]
+    fn union_of_huge_intervals_leaves_only_the_gaps() {
+        let parse = |text: &str| Indexes::parse(text, u32::MAX);
+        let union = parse("0,5-9,2000000002").union(&parse("2-6,8-2000000000"));
+        assert_eq!(union.missing(3, u32::MAX), [1, 2_000_000_001, 2_000_000_003]);
     }
 }

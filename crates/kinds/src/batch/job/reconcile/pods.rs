@@ -1,7 +1,7 @@
 //! Which pods a job creates and which it takes away.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use k8s_openapi::api::batch::v1::Job;
@@ -102,7 +102,7 @@ fn surplus(sync: &Sync<'_>, at_least: usize) -> Vec<Arc<Pod>> {
             kept.insert(index, pod);
         }
     }
-    let stays = |pod: &Arc<Pod>| kept.values().any(|kept| kept.metadata.uid == pod.metadata.uid);
+    let stays = |pod: &Arc<Pod>| index_of(pod).and_then(|index| kept.get(&index)).is_some_and(|kept| kept.metadata.uid == pod.metadata.uid);
     let (stay, mut gone): (Vec<_>, Vec<_>) = ordered.iter().cloned().partition(stays);
     let more = at_least.saturating_sub(gone.len());
     gone.extend(stay.into_iter().take(more));
@@ -118,18 +118,11 @@ fn next_indexes(sync: &Sync<'_>, room: usize, plan: &mut Plan) -> Vec<Option<u32
         taken.insert(index, index);
     }
     // A failed index gets no further pod.
-    let mut failed = BTreeSet::new();
-    let mut found = taken.missing(room, indexed.completions);
-    while let Some(all) = indexed.failed.as_ref() {
-        let bad: Vec<u32> = found.iter().copied().filter(|index| all.contains(*index) && failed.insert(*index)).collect();
-        if bad.is_empty() {
-            break;
-        }
-        bad.into_iter().for_each(|index| taken.insert(index, index));
-        found = taken.missing(room, indexed.completions);
+    if let Some(failed) = &indexed.failed {
+        taken = taken.union(failed);
     }
     let mut ready = Vec::new();
-    for index in found {
+    for index in taken.missing(room, indexed.completions) {
         match sync.index_waits_until(index) {
             Some(at) => plan.requeue_no_later_than(at),
             None => ready.push(Some(index)),
@@ -146,6 +139,9 @@ pub fn carry_out(sync: &Sync<'_>, view: &View, changes: &Changes, plan: &mut Pla
     }
     let revision = view.revision().to_string();
     for (at, index) in changes.create.iter().enumerate().take(MAX_CHANGES.saturating_sub(plan.operations.len())) {
+        if !plan.has_room(view.budget) {
+            return;
+        }
         let object = pod(sync, *index, &[&revision, &at.to_string()]);
         let message = format!("Created pod: {}", object["metadata"]["name"].as_str().unwrap_or_default());
         plan.events.push(sync.note(EventType::Normal, "SuccessfulCreate", message));

@@ -92,7 +92,8 @@ fn count(sync: &mut Sync<'_>) -> Vec<Arc<Pod>> {
         if !failed && !succeeded && sync.finish.is_none() && sync.job.metadata.deletion_timestamp.is_none() {
             continue;
         }
-        let delayed = sync.indexed.as_ref().is_some_and(|indexed| indexed.delayed.values().any(|kept| kept.metadata.uid == pod.metadata.uid));
+        let delayed = sync.indexed.as_ref().and_then(|indexed| indexed.delayed.get(&pods::index_of(pod)?));
+        let delayed = delayed.is_some_and(|kept| kept.metadata.uid == pod.metadata.uid);
         if delayed && sync.finish.is_none() && sync.job.metadata.deletion_timestamp.is_none() {
             continue;
         }

@@ -93,7 +93,7 @@ impl Reconciler for EndpointSliceController {
             plan.operations = others.iter().map(|slice| deletion(slice)).collect();
         }
         let mut names: BTreeSet<String> = BTreeSet::new();
-        let mut creations = Vec::new();
+        let mut creations = Plan::default();
         for family in ["IPv4", "IPv6"] {
             let slices: Vec<Arc<EndpointSlice>> = ours.iter().filter(|slice| slice.address_type == family).cloned().collect();
             if families.contains(family) {
@@ -102,9 +102,7 @@ impl Reconciler for EndpointSliceController {
                 plan.operations.extend(slices.iter().map(|slice| deletion(slice)));
             }
         }
-        if service.metadata.deletion_timestamp.is_none() && backends::accepts_objects(view, &key.namespace) {
-            plan.operations.splice(0..0, creations);
-        }
+        slices::put_creations_first(&mut plan, creations, &service.metadata, view);
         plan
     }
 }
@@ -136,7 +134,7 @@ impl Sync<'_> {
         existing: &[Arc<EndpointSlice>],
         pods: &[&Arc<Record>],
         names: &mut BTreeSet<String>,
-        creations: &mut Vec<Operation>,
+        creations: &mut Plan,
         plan: &mut Plan,
     ) {
         let mut groups = self.groups(family, pods);
@@ -174,14 +172,17 @@ impl Sync<'_> {
             }
         }
         for (slice, endpoints) in packing.update {
-            plan.operations.push(self.update(&slice, &endpoints, None));
+            if plan.has_room(self.view.budget) {
+                plan.operations.push(self.update(&slice, &endpoints, None));
+            }
         }
         // A slice that would go becomes one that would come: one write instead of two.
         let mut surplus = packing.delete.into_iter();
         for (ports, endpoints) in create {
             match surplus.next() {
-                Some(slice) => plan.operations.push(self.update(&slice, &endpoints, Some(&ports))),
-                None => creations.push(self.create(family, &ports, &endpoints, names)),
+                Some(slice) if plan.has_room(self.view.budget) => plan.operations.push(self.update(&slice, &endpoints, Some(&ports))),
+                None if creations.has_room(self.view.budget) => creations.operations.push(self.create(family, &ports, &endpoints, names)),
+                _ => {}
             }
         }
         plan.operations.extend(surplus.map(|slice| deletion(&slice)));

@@ -13,7 +13,7 @@ use k8s_openapi::api::discovery::v1::{Endpoint, EndpointConditions, EndpointPort
 use serde_json::{Value, json};
 
 use super::backends::{self, SERVICES};
-use super::repack::repack;
+use super::repack::{self, Layout};
 use super::slice_packing::{Identity, identity};
 use super::slices::{self, MANAGED_BY, PortsKey, SERVICE_NAME, SLICES, deletion, family_of, ports_key};
 use super::trigger_time;
@@ -38,9 +38,10 @@ pub struct EndpointSliceMirroringController;
 type Group = (&'static str, PortsKey);
 
 /// What the slices should hold, and what cannot be mirrored.
-#[derive(Default)]
-struct Wanted {
-    groups: BTreeMap<Group, (Vec<EndpointPort>, BTreeMap<Identity, Endpoint>)>,
+struct Wanted<'a> {
+    layout: Layout<'a>,
+    /// The position of each group's subset in the layout.
+    groups: BTreeMap<Group, usize>,
     invalid: usize,
     skipped: usize,
 }
@@ -79,30 +80,36 @@ impl Reconciler for EndpointSliceMirroringController {
         }
         let (mut create, mut surplus) = (Vec::new(), Vec::new());
         let meta = (labels(&endpoints), annotations(&endpoints));
-        for ((family, ports_key), (ports, members)) in wanted.groups {
-            let members: Vec<Endpoint> = members.into_values().take(MAX_ADDRESSES).collect();
-            let mut slices = by_group.remove(&(family.to_owned(), ports_key)).unwrap_or_default().into_iter();
+        for ((family, ports_key), &at) in &wanted.groups {
+            let mut slices = by_group.remove(&((*family).to_owned(), ports_key.clone())).unwrap_or_default().into_iter();
             match slices.next() {
-                Some(slice) if is_right(&slice, &members, &meta) => {}
-                Some(slice) => plan.operations.push(update(&slice, &ports, &members, &meta)),
-                None => create.push((family, ports, members)),
+                Some(slice) => {
+                    let (ports, members) = wanted.contents(family, at);
+                    if !is_right(&slice, &members, &meta) && plan.has_room(view.budget) {
+                        plan.operations.push(update(&slice, &ports, &members, &meta));
+                    }
+                }
+                None => create.push((*family, at)),
             }
             surplus.extend(slices);
         }
         surplus.extend(by_group.into_values().flatten());
         let mut names = BTreeSet::new();
-        let mut creations = Vec::new();
-        for (family, ports, members) in create {
+        let mut creations = Plan::default();
+        for (family, at) in create {
             // A slice that would go becomes one that would come.
-            match surplus.iter().position(|slice| slice.address_type == family) {
-                Some(at) => plan.operations.push(update(&surplus.remove(at), &ports, &members, &meta)),
-                None => creations.push(creation(view, &endpoints, family, &ports, &members, &meta, &mut names)),
+            let reused = surplus.iter().position(|slice| slice.address_type == family).map(|at| surplus.remove(at));
+            let part = if reused.is_some() { &mut plan } else { &mut creations };
+            if part.has_room(view.budget) {
+                let (ports, members) = wanted.contents(family, at);
+                part.operations.push(match reused {
+                    Some(slice) => update(&slice, &ports, &members, &meta),
+                    None => creation(view, &endpoints, family, &ports, &members, &meta, &mut names),
+                });
             }
         }
-        if endpoints.metadata.deletion_timestamp.is_none() && backends::accepts_objects(view, &key.namespace) {
-            plan.operations.splice(0..0, creations);
-        }
         plan.operations.extend(surplus.iter().map(|slice| deletion(slice)));
+        slices::put_creations_first(&mut plan, creations, &endpoints.metadata, view);
         // Told when something is written: a look that finds all in order says nothing.
         if !plan.operations.is_empty() {
             plan.events.extend(complaints(&endpoints, wanted.invalid, wanted.skipped));
@@ -125,33 +132,32 @@ fn mirrored(key: &Key, view: &View) -> Option<Arc<Endpoints>> {
     (!skip && !election).then_some(endpoints)
 }
 
-impl Wanted {
-    fn of(endpoints: &Endpoints) -> Self {
-        let mut wanted = Self::default();
-        for subset in &repack(items(&endpoints.subsets)) {
-            let ports = ports(subset);
-            let key = ports_key(&ports);
-            let (mut added, mut total) = (0, 0);
-            let ready = items(&subset.addresses).iter().map(|address| (address, true));
-            let not_ready = items(&subset.not_ready_addresses).iter().map(|address| (address, false));
-            for (address, ready) in ready.chain(not_ready) {
-                total += 1;
-                let Ok(ip) = address.ip.parse::<IpAddr>() else {
-                    wanted.invalid += 1;
-                    continue;
-                };
-                if added >= MAX_ADDRESSES {
-                    continue;
-                }
-                added += 1;
-                let endpoint = endpoint(address, &ip, ready);
-                let group = wanted.groups.entry((family_of(&ip), key.clone())).or_insert_with(|| (ports.clone(), BTreeMap::new()));
-                group.1.insert(identity(&endpoint), endpoint);
-            }
-            wanted.skipped += total - added;
+impl<'a> Wanted<'a> {
+    fn of(endpoints: &'a Endpoints) -> Self {
+        let layout = Layout::of(items(&endpoints.subsets));
+        let (mut groups, mut invalid, mut skipped) = (BTreeMap::new(), 0, 0);
+        for (at, subset) in layout.subsets().enumerate() {
+            let (total, valid) = (repack::members(&subset).count(), valid_members(&subset).count());
+            invalid += total - valid;
+            skipped += total - valid.min(MAX_ADDRESSES);
+            let families: BTreeSet<_> = valid_members(&subset).take(MAX_ADDRESSES).map(|(_, ip, _)| family_of(&ip)).collect();
+            groups.extend(families.into_iter().map(|family| ((family, ports_key(&ports(&subset))), at)));
         }
-        wanted
+        Self { layout, groups, invalid, skipped }
     }
+
+    /// The ports and the endpoints of one slice.
+    fn contents(&self, family: &str, at: usize) -> (Vec<EndpointPort>, Vec<Endpoint>) {
+        let subset = self.layout.subset(at);
+        let of_family = valid_members(&subset).take(MAX_ADDRESSES).filter(|(_, ip, _)| family_of(ip) == family);
+        let endpoints = of_family.map(|(address, ip, ready)| endpoint(address, &ip, ready));
+        let members: BTreeMap<Identity, Endpoint> = endpoints.map(|endpoint| (identity(&endpoint), endpoint)).collect();
+        (ports(&subset), members.into_values().collect())
+    }
+}
+
+fn valid_members(subset: &EndpointSubset) -> impl Iterator<Item = (&EndpointAddress, IpAddr, bool)> {
+    repack::members(subset).filter_map(|(address, ready)| Some((address, address.ip.parse().ok()?, ready)))
 }
 
 fn ports(subset: &EndpointSubset) -> Vec<EndpointPort> {
@@ -328,5 +334,17 @@ mod tests {
         let plan = plan(&World::new().with(SERVICE).with(&endpoints("", &subsets.join(","))));
         let [Operation::Create { object, .. }] = &plan.operations[..] else { panic!("{plan:?}") };
         assert_eq!([&object["ports"][0]["port"], &object["ports"][1]["port"]], [443, 80], "sorted by name");
+    }
+
+    #[test]
+    fn large_annotations_on_many_subsets_are_mirrored_in_several_plans() {
+        let subsets: Vec<String> = (1..=10).map(|n| format!(r#"{{"addresses":[{{"ip":"192.0.2.{n}"}}],"ports":[{{"port":{n}}}]}}"#)).collect();
+        let annotations = format!(r#","annotations":{{"a":"{}"}}"#, "x".repeat(230_000));
+        let mut world = World::new().with(SERVICE).with(&endpoints(&annotations, &subsets.join(",")));
+        for expected in [(5, true), (5, false), (0, false)] {
+            let plan = plan(&world);
+            assert_eq!((plan.operations.len(), plan.is_cut), expected);
+            world = carried_out(world, &plan);
+        }
     }
 }

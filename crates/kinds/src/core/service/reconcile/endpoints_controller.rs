@@ -4,6 +4,7 @@
 //! this controller's are otherwise left alone, since they may be there before their service.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::{EndpointAddress, EndpointPort, EndpointSubset, Endpoints, Service, ServiceSpec};
@@ -92,7 +93,7 @@ impl Reconciler for EndpointsController {
         }
         let pods = backends::pods(view, key);
         let time = memory.observe(key, &service, &pods);
-        let mut subsets = repack(&pods.iter().flat_map(|pod| subsets_of(pod, &service, spec)).collect::<Vec<_>>());
+        let mut subsets = repack(&subsets_of(&pods, &service, spec));
         let cut = truncate(&mut subsets, MAX_ADDRESSES);
         if let Some(failure) = cx.failure.filter(|failure| failure.resource == ENDPOINTS) {
             plan.events.push(failure_note(key, current.map_or("", |record| record.uid()), current.is_none(), &failure.message));
@@ -136,32 +137,33 @@ fn is_right(record: &Record, subsets: &[EndpointSubset], labels: &BTreeMap<Strin
     old == subsets && stored.metadata.labels.as_ref() == Some(labels) && annotated == cut
 }
 
-/// The pod's address under each port that it has.
-fn subsets_of(pod: &Record, service: &Service, spec: &ServiceSpec) -> Vec<EndpointSubset> {
+/// The pods' addresses, in one subset for each way in which they resolve the service's ports.
+fn subsets_of(pods: &[&Arc<Record>], service: &Service, spec: &ServiceSpec) -> Vec<EndpointSubset> {
     let unready_too = spec.publish_not_ready_addresses == Some(true);
-    if !backends::is_published(pod, unready_too) {
-        return Vec::new();
-    }
-    let Some(address) = address(pod, service, spec) else { return Vec::new() };
-    let ready = unready_too || pod.pod().is_ready;
-    let under = |ports: Option<Vec<EndpointPort>>| EndpointSubset {
-        addresses: ready.then(|| vec![address.clone()]),
-        not_ready_addresses: (!ready).then(|| vec![address.clone()]),
-        ports,
-    };
     let ports = items(&spec.ports);
-    if ports.is_empty() {
-        return if backends::has_cluster_ip(spec) { Vec::new() } else { vec![under(None)] };
+    let is_portless = ports.is_empty() && !backends::has_cluster_ip(spec);
+    let mut subsets: BTreeMap<Vec<Option<i32>>, EndpointSubset> = BTreeMap::new();
+    for pod in pods.iter().filter(|pod| backends::is_published(pod, unready_too)) {
+        let Some(address) = address(pod, service, spec) else { continue };
+        let numbers: Vec<Option<i32>> = ports.iter().map(|port| backends::target_port(pod, port)).collect();
+        if is_portless || numbers.iter().any(Option::is_some) {
+            let subset = subsets.entry(numbers).or_default();
+            let list = if unready_too || pod.pod().is_ready { &mut subset.addresses } else { &mut subset.not_ready_addresses };
+            list.get_or_insert_default().push(address);
+        }
     }
-    let resolved = ports.iter().filter_map(|port| {
-        Some(EndpointPort {
-            name: port.name.clone().filter(|name| !name.is_empty()),
-            port: backends::target_port(pod, port)?,
-            protocol: Some(port.protocol.clone().unwrap_or_else(|| "TCP".to_owned())),
-            app_protocol: port.app_protocol.clone(),
-        })
-    });
-    resolved.map(|port| under(Some(vec![port]))).collect()
+    let with_ports = |(numbers, subset): (Vec<Option<i32>>, EndpointSubset)| {
+        let resolved = ports.iter().zip(numbers).filter_map(|(port, number)| {
+            Some(EndpointPort {
+                name: port.name.clone().filter(|name| !name.is_empty()),
+                port: number?,
+                protocol: Some(port.protocol.clone().unwrap_or_else(|| "TCP".to_owned())),
+                app_protocol: port.app_protocol.clone(),
+            })
+        });
+        EndpointSubset { ports: Some(resolved.collect()), ..subset }
+    };
+    subsets.into_iter().map(with_ports).collect()
 }
 
 /// Endpoints are of one family only: the service's first.

@@ -3,6 +3,7 @@
 //! Upstream orders ports and subsets by a hash, so nobody can rely on their order; here they are sorted by name and number.
 
 use std::collections::BTreeMap;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use k8s_openapi::api::core::v1::{EndpointAddress, EndpointPort, EndpointSubset};
 
@@ -12,48 +13,103 @@ use crate::validation::{items, text};
 type AddressKey = (String, Option<String>);
 /// Name, number, protocol and application protocol.
 type PortKey = (String, i32, String, Option<String>);
-/// Which addresses offer a port, and whether each is ready.
-type Offer = BTreeMap<AddressKey, bool>;
+/// Addresses by their position in [`Layout::addresses`], and whether each is ready.
+type Offer = Vec<(usize, bool)>;
 
 /// The same endpoints in canonical layout. An address that is somewhere not ready for a port is not ready for it.
 pub fn repack(subsets: &[EndpointSubset]) -> Vec<EndpointSubset> {
-    let mut addresses: BTreeMap<AddressKey, EndpointAddress> = BTreeMap::new();
-    // Headless services may have no ports; such addresses stand under None.
-    let mut by_port: BTreeMap<Option<PortKey>, Offer> = BTreeMap::new();
-    for subset in subsets {
-        let ports: Vec<Option<PortKey>> = match items(&subset.ports) {
-            [] => vec![None],
-            ports => ports.iter().map(|port| Some(port_key(port))).collect(),
-        };
-        let ready = items(&subset.addresses).iter().map(|address| (address, true));
-        let not_ready = items(&subset.not_ready_addresses).iter().map(|address| (address, false));
-        for (address, ready) in ready.chain(not_ready) {
-            let key: AddressKey = (address.ip.clone(), address.target_ref.as_ref().and_then(|target| target.uid.clone()));
-            addresses.entry(key.clone()).or_insert_with(|| address.clone());
-            for port in &ports {
-                let offer = by_port.entry(port.clone()).or_default();
-                offer.entry(key.clone()).and_modify(|known| *known &= ready).or_insert(ready);
+    Layout::of(subsets).subsets().collect()
+}
+
+/// The canonical layout, in memory proportional to the input. Its subsets together may hold addresses times ports, so each is built on demand.
+pub struct Layout<'a> {
+    addresses: Vec<&'a EndpointAddress>,
+    /// One for each subset of the input.
+    offers: Vec<Offer>,
+    /// One for each canonical subset: its ports, and the positions of the offers that it unites.
+    groups: Vec<(Vec<PortKey>, Vec<usize>)>,
+}
+
+impl<'a> Layout<'a> {
+    pub fn of(subsets: &'a [EndpointSubset]) -> Self {
+        let mut addresses: BTreeMap<AddressKey, (&EndpointAddress, Offer)> = BTreeMap::new();
+        // Headless services may have no ports; such addresses stand under None.
+        let mut by_port: BTreeMap<Option<PortKey>, Vec<usize>> = BTreeMap::new();
+        for (at, subset) in subsets.iter().enumerate().filter(|(_, subset)| members(subset).next().is_some()) {
+            for (address, ready) in members(subset) {
+                let key = (address.ip.clone(), address.target_ref.as_ref().and_then(|target| target.uid.clone()));
+                addresses.entry(key).or_insert((address, Vec::new())).1.push((at, ready));
+            }
+            let ports = items(&subset.ports);
+            for port in ports.iter().map(|port| Some(port_key(port))).chain(ports.is_empty().then_some(None)) {
+                let sources = by_port.entry(port).or_default();
+                if sources.last() != Some(&at) {
+                    sources.push(at);
+                }
             }
         }
+        let mut layout = Self { addresses: Vec::new(), offers: vec![Vec::new(); subsets.len()], groups: Vec::new() };
+        for (position, (address, places)) in addresses.into_values().enumerate() {
+            layout.addresses.push(address);
+            for (at, ready) in places {
+                layout.offers[at].push((position, ready));
+            }
+        }
+        layout.groups = layout.group(by_port);
+        layout
     }
-    let mut by_offer: BTreeMap<Offer, Vec<PortKey>> = BTreeMap::new();
-    for (port, offer) in by_port {
-        by_offer.entry(offer).or_default().extend(port);
+
+    /// Joins the ports that have equal offers. It keeps only the hash of each offer.
+    fn group(&self, by_port: BTreeMap<Option<PortKey>, Vec<usize>>) -> Vec<(Vec<PortKey>, Vec<usize>)> {
+        let mut by_sources: BTreeMap<Vec<usize>, Vec<PortKey>> = BTreeMap::new();
+        for (port, sources) in by_port {
+            by_sources.entry(sources).or_default().extend(port);
+        }
+        let mut by_hash: BTreeMap<u64, Vec<_>> = BTreeMap::new();
+        for (sources, ports) in by_sources {
+            let offer = self.unite(&sources);
+            let alike: &mut Vec<(Vec<PortKey>, Vec<usize>)> = by_hash.entry(BuildHasherDefault::<DefaultHasher>::new().hash_one(&offer)).or_default();
+            match alike.iter_mut().find(|(_, known)| self.unite(known) == offer) {
+                Some((known, _)) => known.extend(ports),
+                None => alike.push((ports, sources)),
+            }
+        }
+        let mut groups: Vec<_> = by_hash.into_values().flatten().collect();
+        groups.iter_mut().for_each(|(ports, _)| ports.sort());
+        groups.sort();
+        groups
     }
-    let pick = |offer: &Offer, wanted: bool| {
-        let picked = offer.iter().filter(|(_, ready)| **ready == wanted);
-        let picked: Vec<EndpointAddress> = picked.filter_map(|(key, _)| addresses.get(key).cloned()).collect();
-        (!picked.is_empty()).then_some(picked)
-    };
-    let mut packed: Vec<(Vec<PortKey>, EndpointSubset)> = Vec::new();
-    for (offer, ports) in by_offer {
-        let list: Vec<EndpointPort> = ports.iter().cloned().map(port).collect();
-        let ports_field = (!list.is_empty()).then_some(list);
-        let subset = EndpointSubset { addresses: pick(&offer, true), not_ready_addresses: pick(&offer, false), ports: ports_field };
-        packed.push((ports, subset));
+
+    fn unite(&self, sources: &[usize]) -> Offer {
+        let mut offer: Offer = sources.iter().flat_map(|at| &self.offers[*at]).copied().collect();
+        // "Not ready" sorts first, and so it stays.
+        offer.sort();
+        offer.dedup_by_key(|(position, _)| *position);
+        offer
     }
-    packed.sort_by(|a, b| a.0.cmp(&b.0));
-    packed.into_iter().map(|(_, subset)| subset).collect()
+
+    pub fn subsets(&self) -> impl Iterator<Item = EndpointSubset> {
+        (0..self.groups.len()).map(|at| self.subset(at))
+    }
+
+    /// The subset at this position of [`Layout::subsets`].
+    pub fn subset(&self, at: usize) -> EndpointSubset {
+        let (ports, sources) = &self.groups[at];
+        let offer = self.unite(sources);
+        let pick = |wanted: bool| {
+            let picked = offer.iter().filter(|(_, ready)| *ready == wanted);
+            let picked: Vec<EndpointAddress> = picked.map(|(position, _)| self.addresses[*position].clone()).collect();
+            (!picked.is_empty()).then_some(picked)
+        };
+        let ports = (!ports.is_empty()).then(|| ports.iter().cloned().map(port).collect());
+        EndpointSubset { addresses: pick(true), not_ready_addresses: pick(false), ports }
+    }
+}
+
+/// The addresses of a subset, ready ones first, and whether each is ready.
+pub fn members(subset: &EndpointSubset) -> impl Iterator<Item = (&EndpointAddress, bool)> {
+    let ready = items(&subset.addresses).iter().map(|address| (address, true));
+    ready.chain(items(&subset.not_ready_addresses).iter().map(|address| (address, false)))
 }
 
 fn port_key(port: &EndpointPort) -> PortKey {
@@ -130,5 +186,14 @@ mod tests {
         assert_eq!(subsets, [subset(&["1.1.1.1"], &["1.1.1.2"], &[80]), subset(&["1.1.1.4"], &[], &[443])]);
         assert!(truncate(&mut subsets, 1));
         assert_eq!(subsets, [subset(&["1.1.1.1"], &[], &[80])]);
+    }
+
+    #[test]
+    fn layout_of_many_addresses_with_many_ports_is_not_their_product() {
+        let ips: Vec<String> = (0..10_000).map(|n| format!("ip-{n:05}")).collect();
+        let large = [subset(&ips.iter().map(String::as_str).collect::<Vec<_>>(), &[], &(1..=10_000).collect::<Vec<_>>())];
+        let layout = Layout::of(&large);
+        assert_eq!((layout.offers.concat().len(), layout.groups.len()), (10_000, 1));
+        assert!(layout.subsets().eq(large.iter().cloned()));
     }
 }

@@ -5,9 +5,11 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use k8s_openapi::api::discovery::v1::{EndpointPort, EndpointSlice};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 
+use super::backends;
 use crate::owned::generated_name;
-use crate::plan::Operation;
+use crate::plan::{Operation, Plan};
 use crate::validation::text;
 pub(super) use crate::view::SERVICE_NAME;
 use crate::view::{Key, ObjectChange, ResourceName, Term, View};
@@ -47,6 +49,18 @@ pub fn services_named(change: &ObjectChange, manager: &str) -> Vec<Key> {
 
 pub fn deletion(slice: &EndpointSlice) -> Operation {
     Operation::delete::<EndpointSlice>(&slice.metadata)
+}
+
+/// Completes a plan of updates and deletions. Creations have a budget of their own, so that refused ones cannot crowd out updates.
+/// A plan that is cut deletes nothing, because the endpoints of those slices may not have their new place yet.
+pub fn put_creations_first(plan: &mut Plan, creations: Plan, owner: &ObjectMeta, view: &View) {
+    if owner.deletion_timestamp.is_none() && backends::accepts_objects(view, text(&owner.namespace)) {
+        plan.is_cut |= creations.is_cut;
+        plan.operations.splice(0..0, creations.operations);
+    }
+    if plan.is_cut {
+        plan.operations.retain(|operation| !operation.is_delete());
+    }
 }
 
 /// The first of the owner's own sequence of names that nobody has, neither in the view nor in `names`, which it joins.

@@ -405,3 +405,13 @@ fn suspension_clears_the_start_time_only_with_mutable_scheduling_directives() {
         assert_eq!(is_cleared, minor.has(Gate::MutableSchedulingDirectivesForSuspendedJobs), "{minor}");
     }
 }
+
+#[test]
+fn largest_job_creates_a_budget_of_pods_in_each_plan() {
+    let template = json!({"metadata": {"annotations": {"a": "x".repeat(230_000)}}});
+    let mut run = Run::new(json!({"completions": i32::MAX, "parallelism": i32::MAX, "template": template}));
+    for expected in [5, 10] {
+        assert!(run.cluster.run(&JobController, &Key::new("a", "j"), &mut run.memory).is_cut);
+        assert_eq!(run.active().len(), expected);
+    }
+}

@@ -287,3 +287,18 @@ fn a_relabelled_placeholder_gets_no_empty_lists() {
     let slice = written(&relabelled);
     assert_eq!((&slice["metadata"]["labels"]["team"], slice.get("endpoints"), slice.get("ports")), (&json!("y"), None, None));
 }
+
+#[test]
+fn cut_plan_keeps_the_slices_whose_endpoints_have_no_new_place_yet() {
+    let with_pods = |world: World, port: fn(usize) -> usize| {
+        (1..=3).fold(world, |world, n| world.with(&pod(&format!("p{n}"), &format!("10.0.0.{n}"), true, "").replace("8080", &port(n).to_string())))
+    };
+    let world = with_pods(World::new().with(NODE).with(&service("")), |n| n);
+    let first = plan(&world);
+    let world = with_pods(carried_out(world, &first), |n| 10 + n.min(2));
+    let mut view = world.view().clone();
+    view.budget.bytes = 1;
+    let cut = EndpointSliceController.reconcile(&Key::new("a", "web"), &view, &context(), &mut TriggerTimes::default());
+    assert!(cut.is_cut && matches!(cut.operations[..], [Operation::Update { .. }]), "{cut:?}");
+    assert!(matches!(plan(&world).operations[..], [Operation::Update { .. }, Operation::Update { .. }, Operation::Delete { .. }]));
+}
