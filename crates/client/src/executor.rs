@@ -22,13 +22,7 @@ const MAX_IN_FLIGHT: usize = 32;
 /// An operation stops counting towards that limit after this long. It then waits for a webhook, which must not block other plans.
 const MAX_TURN: Duration = Duration::from_secs(1);
 
-/// Plans with this many operations fill the executor on their own, so they take turns. If thirty large Deployments grew side by side, each would
-/// take thirty times as long, and its status and endpoints would be rewritten all the while.
-const LARGE_PLAN: usize = 100;
-/// The second one keeps the executor busy while the first finishes.
-const LARGE_PLANS_AT_ONCE: usize = 2;
-/// As [`MAX_TURN`], for a large plan.
-const MAX_PLAN_TURN: Duration = Duration::from_secs(10);
+pub type Condition<'a> = dyn Fn() -> bool + Sync + 'a;
 
 /// Executes operations through one client, as that client's identity.
 #[derive(Clone)]
@@ -38,34 +32,30 @@ pub struct Executor {
     /// Field manager of applies.
     manager: &'static str,
     operations: Arc<Turns>,
-    large_plans: Arc<Turns>,
 }
 
 impl Executor {
     pub fn new(client: Client, resources: Arc<Resources>, manager: &'static str) -> Self {
         let operations = Arc::new(Turns::new(MAX_IN_FLIGHT, MAX_TURN));
-        let large_plans = Arc::new(Turns::new(LARGE_PLANS_AT_ONCE, MAX_PLAN_TURN));
-        Self { client, resources, manager, operations, large_plans }
+        Self { client, resources, manager, operations }
     }
 
-    /// As [`run_with`](Self::run_with), and also returns the plan's events that are to be recorded.
-    pub async fn run_plan<'a>(&self, plan: &'a Plan, depends: Dependency) -> (Result<(), Failure>, Vec<&'a EventNote>) {
-        let progress = self.run_in_turn(&plan.operations, depends).await;
+    /// Runs a plan, and returns its result and those of its events that are to be recorded.
+    ///
+    /// It asks `may_continue` before each write. Once that is false, the plan ends as it does after a conflict.
+    pub async fn run_plan<'a>(&self, plan: &'a Plan, depends: Dependency, may_continue: &Condition<'_>) -> (Result<(), Failure>, Vec<&'a EventNote>) {
+        let progress = self.apply_all(&plan.operations, depends, may_continue).await;
         let events = progress.true_events(&plan.events);
         (progress.finish(), events)
     }
 
-    async fn run_in_turn<'a>(&self, operations: &'a [Operation], depends: Dependency) -> Progress<'a> {
-        let apply = || self.apply_all(operations, depends);
-        if operations.len() < LARGE_PLAN { apply().await } else { self.large_plans.run(apply).await }
-    }
-
-    async fn apply_all<'a>(&self, operations: &'a [Operation], depends: Dependency) -> Progress<'a> {
+    async fn apply_all<'a>(&self, operations: &'a [Operation], depends: Dependency, may_continue: &Condition<'_>) -> Progress<'a> {
         let mut progress = Progress::new(operations, depends);
         while let Some(batch) = progress.next_batch() {
             let mut started = Vec::with_capacity(batch.len());
             for (at, &operation) in batch.iter().enumerate() {
-                started.push(async move { (at, self.operations.run(|| self.apply(operation)).await) }.boxed());
+                let send = move || async move { if may_continue() { self.apply(operation).await } else { Err(interrupted(operation)) } };
+                started.push(async move { (at, self.operations.run(send).await) }.boxed());
             }
             let mut results = stream::iter(started).buffer_unordered(MAX_IN_FLIGHT);
             // Every started request is seen through: a dropped one would leave its outcome unknown.
@@ -122,6 +112,11 @@ impl Executor {
     }
 }
 
+fn interrupted(operation: &Operation) -> Failure {
+    let message = "the plan was interrupted before this write".to_owned();
+    Failure { code: 409, reason: "Conflict".into(), message, resource: operation.resource().clone() }
+}
+
 fn failure(resource: &ResourceName, error: &ClientError) -> Failure {
     Failure { code: error.code(), reason: error.reason(), message: error.to_string(), resource: resource.clone() }
 }
@@ -175,7 +170,7 @@ mod tests {
     }
 
     async fn run(executor: &Executor, operations: &[Operation]) -> Result<(), Failure> {
-        executor.run_in_turn(operations, in_order).await.finish()
+        executor.apply_all(operations, in_order, &|| true).await.finish()
     }
 
     #[tokio::test]
@@ -202,15 +197,14 @@ mod tests {
         (server.clone(), Executor::new(Client::new(server), Resources::new(Arc::new(Registry::of(Profile::Tenant, Default::default()))), "test"))
     }
 
-    #[tokio::test(start_paused = true)]
-    async fn large_plans_take_turns_and_a_small_one_passes_them() {
-        let (server, executor) = stalled();
-        let large = vec![update("x"); LARGE_PLAN];
-        let mut plans = futures::future::join_all([&large[..], &large, &large, &large[1..]].map(|plan| run(&executor, plan)));
-        for (wait, started) in [(MAX_PLAN_TURN / 2, 3), (MAX_PLAN_TURN, 4)] {
-            assert!(tokio::time::timeout(wait, &mut plans).await.is_err());
-            assert_eq!(*server.0.lock().unwrap(), started);
-        }
+    #[tokio::test]
+    async fn interrupted_plan_sends_no_further_write() {
+        let (script, executor) = executor("");
+        let plan = [update("x"), update("y"), update("z")];
+        let may_continue = || script.asked.lock().unwrap().is_empty();
+        let failure = executor.apply_all(&plan, same_object, &may_continue).await.finish().unwrap_err();
+        assert_eq!(failure.reason, "Conflict");
+        assert_eq!(*script.asked.lock().unwrap(), ["PUT /api/v1/namespaces/a/configmaps/x"]);
     }
 
     #[tokio::test(start_paused = true)]
@@ -235,7 +229,7 @@ mod tests {
     async fn refused_write_does_not_stop_the_writes_of_other_objects() {
         let (script, executor) = executor("");
         let plan = [update("guarded"), update("guarded"), update("z")];
-        let failure = executor.run_in_turn(&plan, same_object).await.finish().unwrap_err();
+        let failure = executor.apply_all(&plan, same_object, &|| true).await.finish().unwrap_err();
         assert_eq!(failure.code, 403);
         assert_eq!(*script.asked.lock().unwrap(), ["PUT /api/v1/namespaces/a/configmaps/guarded", "PUT /api/v1/namespaces/a/configmaps/z"]);
     }

@@ -7,6 +7,7 @@
 //! ```
 
 mod pace;
+mod room;
 
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
@@ -25,7 +26,7 @@ use wheelhouse_client::executor::Executor;
 use wheelhouse_kinds::framework::dependency::Dependency;
 use wheelhouse_kinds::plan::{EffectKind, MAX_OPERATIONS, Plan};
 use wheelhouse_kinds::reconciler::{ANY, AnyReconciler, Context, Failure, Trigger};
-use wheelhouse_kinds::view::{Key, ObjectChange, View};
+use wheelhouse_kinds::view::{Key, ObjectChange, ResourceName, View};
 use wheelhouse_mvcc::Snapshot;
 use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::cpu::CpuShare;
@@ -36,6 +37,8 @@ use crate::effects::EffectHandler;
 use crate::feed::{Consumer, DEFINITIONS, REGISTRY_PREFIX};
 use crate::queue_metrics::MeteredQueue;
 pub(crate) use pace::Pace;
+pub(crate) use room::Account;
+use room::{Charge, Room};
 
 /// Keys of one controller in flight at once: upstream's five workers, and some more since ours do not block on reads.
 const MAX_IN_FLIGHT: usize = 32;
@@ -45,6 +48,9 @@ const MAX_TURN: usize = 16;
 
 /// With more keys than this queued, a controller is busy. It takes four turns for them.
 const BUSY_KEYS: usize = 4 * MAX_TURN;
+
+/// A long plan starts no write after this long, so that a slow webhook cannot keep other keys from their turn.
+const MAX_PLAN_TIME: Duration = Duration::from_secs(10);
 
 type EffectOutcomes = BTreeMap<(EffectKind, String), Result<Value, String>>;
 
@@ -91,6 +97,38 @@ struct Done {
     outcomes: EffectOutcomes,
     requeue_at: Option<wheelhouse_base::Timestamp>,
     rest: Duration,
+    is_cut: bool,
+}
+
+/// A plan that may run.
+struct Work {
+    key: Key,
+    plan: Plan,
+    rest: Duration,
+    /// Of a long plan.
+    premise: Option<Premise>,
+    charge: Charge,
+}
+
+/// The spec that a plan was made for.
+struct Premise {
+    views: watch::Receiver<Arc<View>>,
+    resource: ResourceName,
+    spec: Option<(String, Option<i64>, bool)>,
+}
+
+impl Premise {
+    fn new(views: watch::Receiver<Arc<View>>, resource: ResourceName, key: &Key, view: &View) -> Self {
+        Self { spec: Self::spec(view, &resource, key), views, resource }
+    }
+
+    fn holds(&self, key: &Key) -> bool {
+        Self::spec(&self.views.borrow(), &self.resource, key) == self.spec
+    }
+
+    fn spec(view: &View, resource: &ResourceName, key: &Key) -> Option<(String, Option<i64>, bool)> {
+        view.record(resource, key).map(|record| (record.uid().to_owned(), record.meta.generation, record.deleting()))
+    }
 }
 
 impl Consumer for Driver {
@@ -184,22 +222,25 @@ impl Driver {
     /// dropped stay fenced to the leadership they were made under.
     ///
     /// It reconciles CustomResourceDefinitions in the slots of `cpu`: they are far larger than other objects.
-    pub(crate) async fn run(self: Arc<Self>, hands: Arc<Hands>, mut views: watch::Receiver<Arc<View>>, cpu: Option<CpuShare>) {
+    pub(crate) async fn run(self: Arc<Self>, hands: Arc<Hands>, mut views: watch::Receiver<Arc<View>>, cpu: Option<CpuShare>, long_plans: Account) {
         if views.wait_for(|view| view.revision() > 0).await.is_err() {
             return;
         }
         let mut running = Running::new(&*self.reconciler);
+        let mut room = Room::new(long_plans);
         let mut plans: JoinSet<Done> = JoinSet::new();
         loop {
             self.end_rests(&mut running, Instant::now());
             let mut reconciled = 0;
-            while plans.len() < MAX_IN_FLIGHT {
+            while plans.len() < MAX_IN_FLIGHT && room.is_open() {
                 if reconciled == MAX_TURN {
                     tokio::task::yield_now().await;
                     self.wake.notify_one();
                     break;
                 }
-                let Some(key) = self.queue.lock().pop(self.clock.now()) else { break };
+                let waited = room.next_turn();
+                let has_turn = waited.is_some();
+                let Some(key) = waited.or_else(|| self.queue.lock().pop(self.clock.now())) else { break };
                 reconciled += 1;
                 if let Some(revision) = running.seen.remove(&key)
                     && views.wait_for(|view| view.revision() >= revision).await.is_err()
@@ -207,23 +248,33 @@ impl Driver {
                     return;
                 }
                 let view = views.borrow().clone();
-                if let Some(cpu) = cpu.as_ref().filter(|_| view.record(&DEFINITIONS, &key).is_some()).cloned() {
-                    let plan = cpu.compute("controller", || self.decide(&key, &view, &mut running)).await;
-                    let writes = !plan.operations.is_empty();
-                    let work = Box::pin(execute(hands.clone(), key, plan, self.reconciler.dependency(), Duration::ZERO));
-                    plans.spawn(inherit(async move { if writes { cpu.run("controller", work).await } else { work.await } }));
-                    continue;
-                }
+                let cpu = cpu.as_ref().filter(|_| view.record(&DEFINITIONS, &key).is_some()).cloned();
                 let began = Instant::now();
-                let plan = self.decide(&key, &view, &mut running);
-                let rest = self.rest_after(&plan, began);
+                let plan = match &cpu {
+                    Some(cpu) => cpu.compute("controller", || self.decide(&key, &view, &mut running)).await,
+                    None => self.decide(&key, &view, &mut running),
+                };
+                let took = began.elapsed();
+                let rest = |plan: &Plan| if cpu.is_some() { Duration::ZERO } else { self.rest_after(plan, took) };
                 if plan.operations.is_empty() && plan.events.is_empty() && plan.effects.is_empty() {
                     // Most plans have nothing to execute, and need no task.
-                    let done = Done { key, revision: 0, result: Ok(()), outcomes: EffectOutcomes::new(), requeue_at: plan.requeue_at, rest };
-                    self.finish(done, &mut running);
-                } else {
-                    plans.spawn(inherit(execute(hands.clone(), key, plan, self.reconciler.dependency(), rest)));
+                    self.finish(Done::of(key, &plan, rest(&plan)), &mut running);
+                    continue;
                 }
+                let Some(charge) = room.admit(&key, &plan, has_turn) else { continue };
+                // A controller's first trigger is that of its own kind.
+                let own_kind = self.triggers.first().filter(|_| room::is_long(&plan));
+                let premise = own_kind.map(|trigger| Premise::new(views.clone(), trigger.resource.clone(), &key, &view));
+                let work = Work { key, rest: rest(&plan), plan, premise, charge };
+                let cpu = cpu.filter(|_| !work.plan.operations.is_empty());
+                let work = execute(hands.clone(), work, self.reconciler.dependency());
+                match cpu {
+                    Some(cpu) => {
+                        let work = Box::pin(work);
+                        plans.spawn(inherit(async move { cpu.run("controller", work).await }))
+                    }
+                    None => plans.spawn(inherit(work)),
+                };
             }
             // Keys of deleted objects never come back, so entries are dropped as soon as the view has caught up with them.
             let current = views.borrow().revision();
@@ -236,6 +287,8 @@ impl Driver {
                     None => std::future::pending().await,
                 }
             };
+            // Only the end of a plan opens the room, and that wakes this loop.
+            let is_open = plans.len() < MAX_IN_FLIGHT && room.is_open();
             tokio::select! {
                 biased;
                 Some(done) = plans.join_next() => match done {
@@ -243,18 +296,18 @@ impl Driver {
                     Err(error) => warn!(controller = self.name(), %error, "reconcile task panicked"),
                 },
                 () = self.wake.notified() => {}
-                () = timer, if plans.len() < MAX_IN_FLIGHT => {}
+                () = timer, if is_open => {}
             }
         }
     }
 
-    fn rest_after(&self, plan: &Plan, began: Instant) -> Duration {
+    fn rest_after(&self, plan: &Plan, took: Duration) -> Duration {
         let now = Instant::now();
         let for_writing = self.pace.after_writing(&plan.operations, now);
         let for_writing = if self.reconciler.coalesces() { for_writing } else { Duration::ZERO };
         // A plan that asks to continue at once has a backlog, and gains nothing from waiting.
         let continues = plan.requeue_at.is_some_and(|at| at <= self.clock.now());
-        if continues { Duration::ZERO } else { for_writing.max(pace::after_computing(now - began)) }
+        if continues { Duration::ZERO } else { for_writing.max(pace::after_computing(took)) }
     }
 
     fn end_rests(&self, running: &mut Running, now: Instant) {
@@ -273,15 +326,15 @@ impl Driver {
             plan.events.clear();
         }
         if plan.operations.len() > MAX_OPERATIONS {
-            warn!(controller = self.name(), %key, operations = plan.operations.len(), "too many operations in one reconcile; deferring the rest");
             plan.operations.truncate(MAX_OPERATIONS);
-            plan.requeue_no_later_than(cx.now);
+            plan.is_cut = true;
         }
         plan
     }
 
     fn finish(&self, done: Done, running: &mut Running) {
-        let Done { key, revision, result, outcomes, requeue_at, rest } = done;
+        let Done { key, revision, result, outcomes, requeue_at, rest, is_cut } = done;
+        let continues = is_cut && result.is_ok();
         let answered = !outcomes.is_empty();
         if answered {
             running.outcomes.insert(key.clone(), outcomes);
@@ -290,7 +343,7 @@ impl Driver {
         }
         let now = self.clock.now();
         let mut queue = self.queue.lock();
-        if rest.is_zero() {
+        if rest.is_zero() || continues {
             queue.done(&key);
         } else {
             running.resting.insert((Instant::now() + rest, key.clone()));
@@ -306,7 +359,7 @@ impl Driver {
                     queue.cancel_timer(&key);
                 }
                 running.failures.remove(&key);
-                if answered {
+                if answered || continues {
                     queue.add(key.clone());
                 }
             }
@@ -329,9 +382,19 @@ impl Running {
     }
 }
 
-async fn execute(hands: Arc<Hands>, key: Key, plan: Plan, depends: Dependency, rest: Duration) -> Done {
+impl Done {
+    /// For a plan that succeeded and wrote nothing.
+    fn of(key: Key, plan: &Plan, rest: Duration) -> Self {
+        Self { key, revision: 0, result: Ok(()), outcomes: EffectOutcomes::new(), requeue_at: plan.requeue_at, rest, is_cut: plan.is_cut }
+    }
+}
+
+async fn execute(hands: Arc<Hands>, work: Work, depends: Dependency) -> Done {
+    let Work { key, plan, rest, premise, charge: _charge } = work;
     let wrote = !plan.operations.is_empty();
-    let (result, events) = hands.executor.run_plan(&plan, depends).await;
+    let began = Instant::now();
+    let may_continue = || premise.as_ref().is_none_or(|premise| began.elapsed() < MAX_PLAN_TIME && premise.holds(&key));
+    let (result, events) = hands.executor.run_plan(&plan, depends, &may_continue).await;
     for note in events {
         if let Err(error) = hands.recorder.record(note).await {
             debug!(%key, reason = note.reason, error = &error as &dyn std::error::Error, "failed to record an event");
@@ -339,14 +402,14 @@ async fn execute(hands: Arc<Hands>, key: Key, plan: Plan, depends: Dependency, r
     }
     let mut outcomes = EffectOutcomes::new();
     if result.is_ok() {
-        for effect in plan.effects {
-            let outcome = hands.effects.run(&effect).await;
-            outcomes.insert((effect.kind, effect.id), outcome);
+        for effect in &plan.effects {
+            let outcome = hands.effects.run(effect).await;
+            outcomes.insert((effect.kind, effect.id.clone()), outcome);
         }
     }
     // The leader answers a write after applying it here, so this replica's snapshot holds all that the plan wrote.
     let revision = if wrote { last_object_change(&hands.store.snapshot()) } else { 0 };
-    Done { key, revision, result, outcomes, requeue_at: plan.requeue_at, rest }
+    Done { revision, result, outcomes, ..Done::of(key, &plan, rest) }
 }
 
 /// The last revision that changed an API object, or 0 if the history has none. Only such revisions advance a view.

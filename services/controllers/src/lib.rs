@@ -43,7 +43,7 @@ pub use catalog::{Selection, SelectionError};
 pub use feed::Standby;
 pub use queue_metrics::QueueSeries;
 
-use crate::driver::{Driver, Hands, Pace};
+use crate::driver::{Account, Driver, Hands, Pace};
 use crate::effects::{ApiEffects, EffectHandler};
 use crate::feed::{Consumer, Feed};
 
@@ -114,8 +114,9 @@ impl Controllers {
         let running: BoxFuture<'static, ()> = Box::pin(async move {
             // Dropping the sets aborts the tasks: a lost leadership ends them all at once, and so does the end of the feed.
             let (mut controllers, mut feeding) = (JoinSet::new(), JoinSet::new());
+            let long_plans = Account::default();
             for (driver, hands) in drivers {
-                controllers.spawn(inherit(driver.run(hands, subscription.clone(), cpu.clone())));
+                controllers.spawn(inherit(driver.run(hands, subscription.clone(), cpu.clone(), long_plans.clone())));
             }
             feeding.spawn(inherit(feed.run()));
             feeding.join_next().await;

@@ -3,6 +3,7 @@
 use wheelhouse_base::{ManualClock, Timestamp};
 use wheelhouse_kinds::batch::cronjob::reconcile::CronJobController;
 use wheelhouse_kinds::core::persistentvolume::reconcile::PvBinderController;
+use wheelhouse_kinds::reconciler::testing::World;
 use wheelhouse_kinds::view::{ObjectRef, Record, ResourceName};
 use wheelhouse_mvcc::{Command, State, Txn};
 
@@ -45,8 +46,7 @@ impl Harness {
     fn reconcile_and_rest(&mut self, rest: Duration) -> Plan {
         let key = self.driver.queue.lock().pop(self.driver.clock.now()).expect("a queued key");
         let plan = self.driver.decide(&key, &self.view, &mut self.running);
-        let done = Done { key, revision: 0, result: Ok(()), outcomes: EffectOutcomes::new(), requeue_at: plan.requeue_at, rest };
-        self.driver.finish(done, &mut self.running);
+        self.driver.finish(Done::of(key, &plan, rest), &mut self.running);
         plan
     }
 }
@@ -118,4 +118,36 @@ fn key_does_not_wait_for_a_revision_that_changes_no_object() {
     }
     state.apply(&Command::Compact { revision: 6 }, 1);
     assert_eq!(last_object_change(&state.snapshot()), 0);
+}
+
+#[test]
+fn cut_plan_continues_at_once_after_success_and_backs_off_after_a_refusal() {
+    let refusal = Failure { code: 403, reason: "Forbidden".into(), message: "exceeded quota".into(), resource: CLAIMS };
+    for (result, rest) in [(Ok(()), Duration::from_secs(3600)), (Err(refusal), Duration::ZERO)] {
+        let mut harness = Harness::new(Arc::new(PvBinderController), 0);
+        harness.change(CLAIMS, Some(("v1", "PersistentVolumeClaim", r#""spec":{}"#)));
+        let now = harness.driver.clock.now();
+        let key = harness.driver.queue.lock().pop(now).unwrap();
+        let cut = Plan { is_cut: true, ..Plan::default() };
+        harness.driver.finish(Done { result: result.clone(), ..Done::of(key, &cut, rest) }, &mut harness.running);
+        assert_eq!(harness.driver.queue.lock().pop(now).is_some(), result.is_ok());
+        assert!(!harness.driver.is_idle());
+    }
+}
+
+#[test]
+fn premise_of_a_long_plan_survives_a_status_but_not_a_new_spec() {
+    let view = |generation: i64, active: i64| {
+        let job = serde_json::json!({
+            "apiVersion": "batch/v1", "kind": "Job", "status": {"active": active},
+            "metadata": {"namespace": "a", "name": "b", "uid": "u", "generation": generation},
+        });
+        Arc::new(World::new().with(&job.to_string()).view().clone())
+    };
+    let (key, (sender, views)) = (Key::new("a", "b"), watch::channel(view(1, 0)));
+    let premise = Premise::new(views, ResourceName::new("batch", "jobs"), &key, &view(1, 0));
+    for (next, holds) in [(view(1, 5), true), (view(2, 5), false), (Arc::default(), false)] {
+        sender.send_replace(next);
+        assert_eq!(premise.holds(&key), holds);
+    }
 }
