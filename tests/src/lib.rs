@@ -6,6 +6,7 @@ pub mod agents;
 pub mod clock;
 pub mod console;
 pub mod disaster;
+pub mod extremes;
 mod history;
 pub mod hollow;
 mod https;

@@ -34,6 +34,8 @@ mod import;
 mod isolation;
 #[path = "machines.rs"]
 mod machines;
+#[path = "control_plane/neighbours/mod.rs"]
+mod neighbours;
 #[path = "control_plane/python.rs"]
 mod python;
 #[path = "released/mod.rs"]
