@@ -31,10 +31,11 @@ use wheelhouse_mvcc::Snapshot;
 use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::cpu::CpuShare;
 use wheelhouse_runtime::cpu_time::inherit;
+use wheelhouse_runtime::watchdog::{self, Reported, Subject};
 use wheelhouse_store::Store;
 
 use crate::effects::EffectHandler;
-use crate::feed::{Consumer, DEFINITIONS, REGISTRY_PREFIX};
+use crate::feed::{Consumer, DEFINITIONS, REGISTRY_PREFIX, key_prefix};
 use crate::queue_metrics::MeteredQueue;
 pub(crate) use pace::Pace;
 pub(crate) use room::Account;
@@ -52,12 +53,17 @@ const BUSY_KEYS: usize = 4 * MAX_TURN;
 /// A long plan starts no write after this long, so that a slow webhook cannot keep other keys from their turn.
 const MAX_PLAN_TIME: Duration = Duration::from_secs(10);
 
+/// Before a key whose reconcile has panicked is tried again. The controller serves its other keys meanwhile.
+const AFTER_PANIC: Duration = Duration::from_secs(5);
+
 type EffectOutcomes = BTreeMap<(EffectKind, String), Result<Value, String>>;
 
 /// One controller's queue and what it remembers per key.
 pub struct Driver {
     reconciler: Arc<dyn AnyReconciler>,
     triggers: Vec<Trigger>,
+    /// The key prefixes of the triggers' kinds.
+    prefixes: Arc<[String]>,
     clock: Arc<dyn Clock>,
     queue: Mutex<MeteredQueue>,
     wake: Notify,
@@ -166,7 +172,8 @@ impl Driver {
     pub(crate) fn resumed(reconciler: Arc<dyn AnyReconciler>, clock: Arc<dyn Clock>, stopped_at: Revision, pace: Arc<Pace>) -> Arc<Self> {
         let triggers = reconciler.triggers();
         let (queue, unchanged, listed) = Default::default();
-        Arc::new(Self { reconciler, triggers, clock, queue, wake: Notify::new(), pace, stopped_at, unchanged, listed })
+        let prefixes = triggers.iter().map(|trigger| key_prefix(&trigger.resource)).collect();
+        Arc::new(Self { reconciler, triggers, prefixes, clock, queue, wake: Notify::new(), pace, stopped_at, unchanged, listed })
     }
 
     fn triggered(&self, view: &View, changes: &[ObjectChange]) -> Vec<Key> {
@@ -293,7 +300,7 @@ impl Driver {
                 biased;
                 Some(done) = plans.join_next() => match done {
                     Ok(done) => self.finish(done, &mut running),
-                    Err(error) => warn!(controller = self.name(), %error, "reconcile task panicked"),
+                    Err(error) => return crate::pass_panic_on(error),
                 },
                 () = self.wake.notified() => {}
                 () = timer, if is_open => {}
@@ -321,7 +328,16 @@ impl Driver {
     fn decide(&self, key: &Key, view: &View, running: &mut Running) -> Plan {
         let none = EffectOutcomes::new();
         let cx = Context { now: self.clock.now(), failure: running.failures.get(key), effects: running.outcomes.get(key).unwrap_or(&none) };
-        let mut plan = self.reconciler.reconcile(key, view, &cx, running.memory.as_mut());
+        let subject = || {
+            let Key { namespace, name } = key.clone();
+            Subject { controller: self.name(), prefixes: Arc::clone(&self.prefixes), namespace, name, revision: Some(view.revision()) }
+        };
+        let reconciled = watchdog::watch(subject, || self.reconciler.reconcile(key, view, &cx, running.memory.as_mut()));
+        let mut plan = reconciled.unwrap_or_else(|Reported(panic)| {
+            warn!(controller = self.name(), %key, panic, "reconcile panicked; retrying");
+            running.memory = self.reconciler.new_memory();
+            Plan { requeue_at: Some(cx.now.plus(AFTER_PANIC)), ..Plan::default() }
+        });
         if self.unchanged.lock().remove(key) && plan.operations.is_empty() {
             plan.events.clear();
         }

@@ -393,13 +393,14 @@ pub fn parse_key(resources: &Resources, key: &[u8]) -> Option<(ResourceName, Key
 
 /// The store's key of an object.
 pub fn store_key(reference: &ObjectRef) -> String {
-    let group = if reference.resource.group.is_empty() { "core" } else { &reference.resource.group };
-    let (plural, key) = (&reference.resource.plural, &reference.key);
-    if key.namespace.is_empty() {
-        format!("{REGISTRY_PREFIX}{group}/{plural}/{}", key.name)
-    } else {
-        format!("{REGISTRY_PREFIX}{group}/{plural}/{}/{}", key.namespace, key.name)
-    }
+    let (prefix, key) = (key_prefix(&reference.resource), &reference.key);
+    if key.namespace.is_empty() { format!("{prefix}{}", key.name) } else { format!("{prefix}{}/{}", key.namespace, key.name) }
+}
+
+/// The start of the store's keys of a resource.
+pub fn key_prefix(resource: &ResourceName) -> String {
+    let group = if resource.group.is_empty() { "core" } else { &resource.group };
+    format!("{REGISTRY_PREFIX}{group}/{}/", resource.plural)
 }
 
 #[cfg(test)]

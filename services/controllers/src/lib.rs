@@ -112,15 +112,24 @@ impl Controllers {
         let views = feed.subscribe();
         let subscription = views.clone();
         let running: BoxFuture<'static, ()> = Box::pin(async move {
-            // Dropping the sets aborts the tasks: a lost leadership ends them all at once, and so does the end of the feed.
-            let (mut controllers, mut feeding) = (JoinSet::new(), JoinSet::new());
+            // Dropping the set aborts the tasks: a lost leadership ends them all at once, and so does the end of the feed.
+            let mut tasks = JoinSet::new();
             let long_plans = Account::default();
             for (driver, hands) in drivers {
-                controllers.spawn(inherit(driver.run(hands, subscription.clone(), cpu.clone(), long_plans.clone())));
+                tasks.spawn(inherit(driver.run(hands, subscription.clone(), cpu.clone(), long_plans.clone())));
             }
-            feeding.spawn(inherit(feed.run()));
-            feeding.join_next().await;
+            tasks.spawn(inherit(feed.run()));
+            if let Some(Err(error)) = tasks.join_next().await {
+                pass_panic_on(error);
+            }
         });
         (views, backlog, running)
+    }
+}
+
+/// A task that panics takes all controllers with it, so that their owner can start them again. Any other error means that the runtime is ending.
+fn pass_panic_on(error: tokio::task::JoinError) {
+    if let Ok(panic) = error.try_into_panic() {
+        std::panic::resume_unwind(panic);
     }
 }

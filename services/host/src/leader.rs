@@ -36,7 +36,7 @@ use wheelhouse_kinds::time::micro_time;
 use wheelhouse_kinds::view::View;
 use wheelhouse_mvcc::Fence;
 use wheelhouse_runtime::Metrics;
-use wheelhouse_runtime::watchdog::{Failure, Subject, panic_message};
+use wheelhouse_runtime::watchdog::{Failure, Reported, Subject, panic_message};
 use wheelhouse_scheduler::{Scheduler, SchedulerMetrics};
 use wheelhouse_schema::Minor;
 use wheelhouse_store::Store;
@@ -200,12 +200,13 @@ impl LeaderContext {
                 () = hold::until_held(store, revision) => continue,
                 ended = AssertUnwindSafe(controlling).catch_unwind() => match ended {
                     Ok(()) => return,
-                    Err(panic) => Failure::Panicked(panic_message(&*panic).to_owned()),
+                    Err(panic) => panic,
                 },
             };
-            if !self.is_system() {
-                let subject = Subject { controller: "a controller or the scheduler", revision: store.applied_revision(), ..Subject::default() };
-                self.host.runaways.add(cluster, Strike::of_controller(store, &subject, &panic));
+            if !self.is_system() && !panic.is::<Reported>() {
+                let subject = Subject { controller: "a controller or the scheduler", ..Subject::default() };
+                let failure = Failure::Panicked(panic_message(&*panic).to_owned());
+                self.host.runaways.add(cluster, Strike::of_controller(store, &subject, &failure));
             }
             tokio::time::sleep(AFTER_PANIC).await;
         }

@@ -11,8 +11,8 @@
 
 use std::collections::HashMap;
 use std::error::Error;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
 use futures::StreamExt;
@@ -24,13 +24,14 @@ use tracing::{debug, warn};
 use wheelhouse_base::{Clock, Timestamp};
 use wheelhouse_client::events::{EventRecorder, Reporter};
 use wheelhouse_client::{Client, ClientError, Identity};
-use wheelhouse_controllers::feed::Consumer;
+use wheelhouse_controllers::feed::{Consumer, key_prefix};
 use wheelhouse_kinds::fleet::cluster::settings::Scoring;
 use wheelhouse_kinds::plan::EventNote;
 use wheelhouse_kinds::view::{ObjectChange, ResourceName, View};
 use wheelhouse_runtime::boxed::BoxFuture;
 use wheelhouse_runtime::cpu::CpuShare;
 use wheelhouse_runtime::cpu_time::inherit;
+use wheelhouse_runtime::watchdog::{self, Subject};
 
 use crate::binder;
 use crate::claims::{self, Written};
@@ -277,7 +278,7 @@ impl Scheduler {
             if is_over {
                 return true;
             }
-            let step = running.engine.step(now);
+            let step = watched_step(&mut running.engine, now);
             if step.is_some() {
                 self.metrics.decided(since.elapsed());
             }
@@ -502,6 +503,14 @@ async fn record_events(recorder: EventRecorder, waiting: mpsc::Receiver<EventNot
         }
     };
     notes.for_each_concurrent(MAX_EVENTS_UNDER_WAY, record).await;
+}
+
+/// A panic leaves the engine unusable, so it ends the scheduler.
+fn watched_step(engine: &mut Engine, now: Timestamp) -> Option<Step> {
+    static PODS: LazyLock<Arc<[String]>> = LazyLock::new(|| [key_prefix(&ResourceName::new("", "pods"))].into());
+    let (namespace, name) = engine.next_pod(now).map(|pod| (pod.key.namespace.clone(), pod.key.name.clone())).unwrap_or_default();
+    let subject = || Subject { controller: "the scheduler", prefixes: PODS.clone(), namespace, name, revision: None };
+    watchdog::watch(subject, || engine.step(now)).unwrap_or_else(|reported| std::panic::resume_unwind(Box::new(reported)))
 }
 
 #[cfg(test)]

@@ -268,6 +268,11 @@ impl Engine {
         Some(step)
     }
 
+    /// The pod that the next step decides about.
+    pub(crate) fn next_pod(&mut self, now: Timestamp) -> Option<&PodInfo> {
+        self.queue.peek(now)
+    }
+
     /// Whether the next step may search for devices, which can take long.
     pub fn next_needs_devices(&mut self, now: Timestamp) -> bool {
         self.snapshot.devices.has_classes() && self.queue.peek(now).is_some_and(dynamic_resources::may_need_devices)

@@ -15,7 +15,7 @@ use wheelhouse_tests::extremes::{Scenario, controlled_resources, create_namespac
 use crate::watchdog::{cpu_time, watch};
 
 #[global_allocator]
-static ALLOCATOR: wheelhouse_heap::Metered = wheelhouse_heap::Metered;
+static ALLOCATOR: wheelhouse_allocator::Metered = wheelhouse_allocator::Metered;
 
 /// Each kind with a pod template comes four times.
 const SEEDS: Range<u64> = 7..35;

@@ -31,8 +31,8 @@ pub struct Subject {
     pub prefixes: Arc<[String]>,
     pub namespace: Arc<str>,
     pub name: Arc<str>,
-    /// Of the state that the call reads.
-    pub revision: Revision,
+    /// Of the state that the call reads, if that is known.
+    pub revision: Option<Revision>,
 }
 
 /// How a call has run away.
@@ -45,6 +45,10 @@ pub enum Failure {
     /// It has used this much CPU time, and continues.
     Looping(Duration),
 }
+
+/// The message of a panic that [`watch`] has reported. As the payload of a further panic, it tells a caller not to report it again.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Reported(pub String);
 
 /// A call that has run away.
 pub struct Runaway {
@@ -115,11 +119,11 @@ impl Call {
     }
 }
 
-/// Calls `work`, a pure computation for the calling task's cluster. The error is the message of its panic. Calls must not nest.
+/// Calls `work`, a pure computation for the calling task's cluster. Calls must not nest.
 ///
 /// The system cluster has no budget, so it is never halted or reported.
-pub fn watch<T>(subject: impl FnOnce() -> Subject, work: impl FnOnce() -> T) -> Result<T, String> {
-    let work = || catch_unwind(AssertUnwindSafe(work)).map_err(|panic| panic_message(&*panic).to_owned());
+pub fn watch<T>(subject: impl FnOnce() -> Subject, work: impl FnOnce() -> T) -> Result<T, Reported> {
+    let work = || catch_unwind(AssertUnwindSafe(work)).map_err(|panic| Reported(panic_message(&*panic).to_owned()));
     let Some(budget) = cpu_time::current() else { return work() };
     let (watchdog, (thread, is_halted)) = (&budget.lanes().watchdog, THREAD.with(Clone::clone));
     let room = watchdog.room.load(Ordering::Relaxed);
@@ -127,7 +131,7 @@ pub fn watch<T>(subject: impl FnOnce() -> Subject, work: impl FnOnce() -> T) -> 
     watchdog.calls.lock().push(call);
     let result = wheelhouse_heap::halt_beyond(room, is_halted, work);
     let call = watchdog.calls.lock().extract_if(.., |call| call.thread == thread).next();
-    if let (Err(message), Some(call)) = (&result, call) {
+    if let (Err(Reported(message)), Some(call)) = (&result, call) {
         watchdog.record_panic(call.budget, call.subject, message.clone());
     }
     result
@@ -180,7 +184,7 @@ mod tests {
         let (lanes, [budget, neighbour]) = budgets();
         let panics = || async { watch::<()>(named("web"), || panic!("expected by this test")) };
         for owner in [None, Some(&budget), Some(&budget), Some(&budget)] {
-            assert_eq!(meter_with(owner.cloned(), panics()).await, Err("expected by this test".to_owned()));
+            assert_eq!(meter_with(owner.cloned(), panics()).await, Err(Reported("expected by this test".to_owned())));
         }
         assert_eq!(meter_with(Some(neighbour.clone()), async { watch(named("fine"), || 7) }).await, Ok(7));
 

@@ -151,3 +151,30 @@ fn premise_of_a_long_plan_survives_a_status_but_not_a_new_spec() {
         assert_eq!(premise.holds(&key), holds);
     }
 }
+
+#[test]
+fn key_whose_reconcile_panics_is_tried_again_later() {
+    struct Panics;
+
+    impl wheelhouse_kinds::reconciler::Reconciler for Panics {
+        type Memory = ();
+
+        fn name(&self) -> &'static str {
+            "panics"
+        }
+
+        fn triggers(&self) -> Vec<Trigger> {
+            vec![Trigger { resource: CLAIMS, keys: |_, change| vec![change.reference.key.clone()] }]
+        }
+
+        fn reconcile(&self, _: &Key, _: &View, _: &Context<'_>, (): &mut ()) -> Plan {
+            panic!("expected by this test")
+        }
+    }
+
+    let mut harness = Harness::new(Arc::new(Panics), 0);
+    harness.change(CLAIMS, Some(("v1", "PersistentVolumeClaim", r#""spec":{}"#)));
+    harness.reconcile_and_rest(Duration::ZERO);
+    assert_eq!(harness.driver.queue.lock().next_due(), Some(harness.driver.clock.now().plus(AFTER_PANIC)));
+    assert_eq!(*harness.driver.prefixes, ["/registry/core/persistentvolumeclaims/"]);
+}

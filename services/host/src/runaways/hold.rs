@@ -102,7 +102,7 @@ mod tests {
         let store = MemoryStore::default();
         put(&store, SET, json!({"replicas": 1_000_000}), json!({})).await;
         let prefixes: Arc<[String]> = ["/registry/core/pods/".to_owned(), "/registry/apps/statefulsets/".to_owned()].into();
-        let revision = store.applied_revision();
+        let revision = Some(store.applied_revision());
         let subject = Subject { controller: "statefulset-controller", prefixes, namespace: "shop".into(), name: "db".into(), revision };
         let strike = Strike::of_controller(&store, &subject, &Failure::Halted(200 << 20));
         (store, strike)

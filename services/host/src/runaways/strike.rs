@@ -44,7 +44,7 @@ impl Strike {
     pub fn of_controller(store: &dyn Store, subject: &Subject, failure: &Failure) -> Self {
         let Subject { controller, prefixes, namespace, name, revision } = subject;
         let (state, name) = (store.snapshot(), if namespace.is_empty() { name.to_string() } else { format!("{namespace}/{name}") });
-        let state = state.at(*revision).unwrap_or(state);
+        let state = revision.and_then(|revision| state.at(revision).ok()).unwrap_or(state);
         let prefix = prefixes.iter().find(|prefix| state.entry(format!("{prefix}{name}").as_bytes()).is_some());
         let on = prefix.and_then(|prefix| prefix.rsplit('/').nth(1)).map(|plural| format!(" on {plural} {name}")).unwrap_or_default();
         let cause = match failure {
