@@ -12,7 +12,7 @@ use k8s_openapi::api::core::v1::{EndpointAddress, EndpointSubset, Endpoints, Ser
 use k8s_openapi::api::discovery::v1::{Endpoint, EndpointConditions, EndpointPort, EndpointSlice};
 use serde_json::{Value, json};
 
-use super::backends::{self, SERVICES};
+use super::backends::SERVICES;
 use super::repack::{self, Layout};
 use super::slice_packing::{Identity, identity};
 use super::slices::{self, MANAGED_BY, PortsKey, SERVICE_NAME, SLICES, deletion, family_of, ports_key};
