@@ -1,9 +1,9 @@
 //! What a host gives to backups and audit logs, in place of itself.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::{fmt, io};
 
 use async_trait::async_trait;
 use tokio::sync::watch;

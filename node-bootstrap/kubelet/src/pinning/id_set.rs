@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
-use std::ops::{BitAnd, BitOr, Deref, Sub};
+use std::ops::{BitAnd, BitOr, Sub};
 use std::str::FromStr;
 
 /// Linux supports at most 8192 CPUs.

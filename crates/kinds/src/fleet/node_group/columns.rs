@@ -1,7 +1,6 @@
 //! What a list of groups shows.
 
 use serde_json::Value;
-use wheelhouse_base::Timestamp;
 
 use super::{NodeGroup, NodeGroupStatus};
 use crate::fleet::conditions::{self, PROGRESSING, READY};
@@ -65,6 +64,8 @@ pub fn state(group: &NodeGroup) -> &'static str {
 
 #[cfg(test)]
 mod tests {
+    use wheelhouse_base::Timestamp;
+
     use super::*;
     use crate::fleet::conditions::{Reading, set};
     use crate::fleet::node_group::{Blocker, reason as why};
@@ -84,6 +85,6 @@ mod tests {
         status.blocked_by.push(Blocker { reason: why::INSUFFICIENT_CAPACITY.into(), message: "m".into() });
         group.status = Some(status);
         assert_eq!(state(&group), "Blocked");
-        assert_eq!(row(&group, Timestamp::from_secs(2))[5], "InsufficientCapacity");
+        assert_eq!(cells(&group)[4], "InsufficientCapacity");
     }
 }
