@@ -13,7 +13,7 @@ use wheelhouse_meta::object::generate_name;
 pub(crate) use wheelhouse_meta::object::safe_encode;
 use wheelhouse_meta::selector::LabelSelector;
 
-use crate::plan::{Operation, PatchStrategy};
+use crate::plan::{Operation, PatchStrategy, Plan};
 use crate::view::{Key, Record, ResourceName, View};
 
 /// The reference to the controller of an object.
@@ -43,8 +43,17 @@ pub fn matches(selector: &LabelSelector, labels: Option<&BTreeMap<String, String
 pub struct Claim<T> {
     /// Owned already, and matching.
     pub owned: Vec<Arc<T>>,
-    /// Adoptions of matching orphans and releases of what matches no more.
+    /// Adoptions of matching orphans and releases of what matches no more, as many as the view's budget allows. Their changes trigger the rest.
     pub operations: Vec<Operation>,
+}
+
+impl Claim<Record> {
+    pub(crate) fn typed<T>(self) -> Claim<T>
+    where
+        T: k8s_openapi::Resource + Metadata<Ty = ObjectMeta> + DeserializeOwned + Send + Sync + 'static,
+    {
+        Claim { owned: self.owned.iter().filter_map(|record| record.typed()).collect(), operations: self.operations }
+    }
 }
 
 /// Upstream's controller-ref manager: owns what it controls and selects, adopts orphans that it selects, releases what it selects no more.
@@ -68,11 +77,10 @@ pub fn claim_with_finalizer<T>(
 where
     T: k8s_openapi::Resource + Metadata<Ty = ObjectMeta> + DeserializeOwned + Send + Sync + 'static,
 {
-    let Claim { owned, operations } = claim_records(view, ResourceName::of::<T>(), owner, (api_version, kind), selector, finalizer);
-    Claim { owned: owned.iter().filter_map(|record| record.typed()).collect(), operations }
+    claim_records(view, ResourceName::of::<T>(), owner, (api_version, kind), selector, finalizer, &|_| true).typed()
 }
 
-/// [`claim_with_finalizer`], without decoding what is owned.
+/// [`claim_with_finalizer`], without decoding what is owned. It adopts and releases only what `may_change` accepts.
 pub(crate) fn claim_records(
     view: &View,
     resource: ResourceName,
@@ -80,11 +88,13 @@ pub(crate) fn claim_records(
     (api_version, kind): (&str, &str),
     selector: &LabelSelector,
     finalizer: Option<&str>,
+    may_change: &dyn Fn(&Record) -> bool,
 ) -> Claim<Record> {
     let namespace = owner.namespace.as_deref().unwrap_or_default();
     let uid = owner.uid.as_deref().unwrap_or_default();
     let settled = owner.deletion_timestamp.is_none();
-    let mut claim = Claim { owned: Vec::new(), operations: Vec::new() };
+    let mut owned = Vec::new();
+    let mut plan = Plan::default();
     let mut records = view.orphans(&resource, namespace, selector);
     let is_candidate = |record: &Record| record.resource == resource && *record.key.namespace == *namespace && controller_of(&record.meta).is_some();
     let has_orphans = !records.is_empty();
@@ -97,17 +107,17 @@ pub(crate) fn claim_records(
         match controller_of(&record.meta) {
             Some(reference) if reference.uid == uid => {
                 if selected {
-                    claim.owned.push(record.clone());
-                } else if settled {
+                    owned.push(record.clone());
+                } else if settled && may_change(record) && plan.has_room(view.budget) {
                     let mut release = owners_patch(&resource, &record.key, &record.meta, |owners| owners.retain(|o| o["uid"] != uid));
                     if let Some(finalizer) = finalizer {
                         set_finalizer(&mut release, &record.meta, finalizer, false);
                     }
-                    claim.operations.push(release);
+                    plan.operations.push(release);
                 }
             }
             Some(_) => {}
-            None if selected && settled && !record.deleting() && !selector.is_everything() => {
+            None if selected && settled && !record.deleting() && !selector.is_everything() && may_change(record) && plan.has_room(view.budget) => {
                 let reference = controller_reference(api_version, kind, owner);
                 let mut adopt = owners_patch(&resource, &record.key, &record.meta, |owners| {
                     owners.retain(|known| known["uid"] != uid);
@@ -116,12 +126,12 @@ pub(crate) fn claim_records(
                 if let Some(finalizer) = finalizer {
                     set_finalizer(&mut adopt, &record.meta, finalizer, true);
                 }
-                claim.operations.push(adopt);
+                plan.operations.push(adopt);
             }
             None => {}
         }
     }
-    claim
+    Claim { owned, operations: plan.operations }
 }
 
 fn owners_patch(resource: &ResourceName, key: &Key, meta: &ObjectMeta, change: impl Fn(&mut Vec<Value>)) -> Operation {

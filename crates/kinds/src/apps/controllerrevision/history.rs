@@ -12,10 +12,10 @@ use wheelhouse_base::fnv;
 use wheelhouse_meta::selector::LabelSelector;
 
 use crate::core::pod;
-use crate::owned::{Claim, claim, controller_reference, safe_encode, suffixed_name};
+use crate::owned::{Claim, claim, claim_records, controller_reference, safe_encode, suffixed_name};
 use crate::plan::Operation;
 use crate::validation::text;
-use crate::view::{Key, ResourceName, View};
+use crate::view::{Key, Record, ResourceName, View};
 
 pub const REVISIONS: ResourceName = ResourceName::new("apps", "controllerrevisions");
 /// Which revision a pod is of.
@@ -36,13 +36,15 @@ enum Present {
     Collision,
 }
 
-/// The pods and the revisions of a set, with what adopts and releases some of either.
+/// The pods and the revisions of a set, with what adopts and releases some of either. Only pods that `is_member` accepts are adopted or released.
 pub fn pods_and_revisions<K: k8s_openapi::Resource>(
     view: &View,
     owner: &ObjectMeta,
     wanted: &LabelSelector,
+    is_member: &dyn Fn(&Record) -> bool,
 ) -> (Claim<Pod>, Claim<ControllerRevision>) {
-    (claim(view, owner, K::API_VERSION, K::KIND, wanted), claim(view, owner, K::API_VERSION, K::KIND, wanted))
+    let pods = claim_records(view, ResourceName::of::<Pod>(), owner, (K::API_VERSION, K::KIND), wanted, None, is_member);
+    (pods.typed(), claim(view, owner, K::API_VERSION, K::KIND, wanted))
 }
 
 /// What a revision keeps: a patch that puts the template back.

@@ -3,22 +3,44 @@
 use std::collections::HashSet;
 
 use serde_json::Value;
+use wheelhouse_base::limits::MAX_VALUE_BYTES;
 use wheelhouse_meta::selector::LabelSelector;
 
-/// The rules that an aggregated role should have, if it has others now. `None` also for roles that do not aggregate.
+/// The rules that an aggregated role should have, if it has others now. `None` also for roles that do not aggregate, and for rules
+/// that are too large to store.
 ///
 /// `roles` are all ClusterRoles. Those that a selector finds are taken in name order, selector by selector; a rule that is there already
 /// is not repeated. A selector that cannot be read finds nothing.
 pub fn rules(role: &Value, roles: &[Value]) -> Option<Vec<Value>> {
-    let selectors = role["aggregationRule"]["clusterRoleSelectors"].as_array()?;
     let mut others: Vec<&Value> = roles.iter().filter(|other| other["metadata"]["name"] != role["metadata"]["name"]).collect();
     others.sort_by_key(|other| other["metadata"]["name"].as_str());
-    let mut known = HashSet::new();
+    gather(role, others, |selector, other| selector.matches(other["metadata"]["labels"].as_object()), |other| rules_of(other).to_vec())
+}
+
+/// [`rules`] from the `others` in name order. It calls `read` for one selected role at a time.
+pub(super) fn gather<R>(
+    role: &Value,
+    mut others: Vec<R>,
+    selects: impl Fn(&LabelSelector, &R) -> bool,
+    read: impl Fn(R) -> Vec<Value>,
+) -> Option<Vec<Value>> {
+    let selectors = role["aggregationRule"]["clusterRoleSelectors"].as_array()?;
+    let mut known: HashSet<String> = HashSet::new();
     let mut wanted: Vec<Value> = Vec::new();
+    let mut bytes = 0;
     for selector in selectors {
         let Ok(selector) = LabelSelector::from_object(Some(selector)) else { continue };
-        let found = others.extract_if(.., |other| selector.matches(other["metadata"]["labels"].as_object()));
-        wanted.extend(found.flat_map(rules_of).filter(|rule| known.insert(*rule)).cloned());
+        for rule in others.extract_if(.., |other| selects(&selector, &*other)).flat_map(&read) {
+            let text = rule.to_string();
+            let length = text.len();
+            if known.insert(text) {
+                bytes += length;
+                wanted.push(rule);
+            }
+            if bytes > MAX_VALUE_BYTES {
+                return None;
+            }
+        }
     }
     (wanted != rules_of(role)).then_some(wanted)
 }
@@ -40,5 +62,17 @@ mod tests {
         let selectors = vec![json!({"matchLabels": {"x": "y"}}); 1000];
         let role = json!({"metadata": {"name": "all"}, "aggregationRule": {"clusterRoleSelectors": selectors}});
         assert!(rules(&role, &roles) == Some(many));
+    }
+
+    #[test]
+    fn roles_beyond_the_size_of_one_object_are_not_read() {
+        let role = json!({"aggregationRule": {"clusterRoleSelectors": [{"matchLabels": {"x": "y"}}]}});
+        let reads = std::cell::Cell::new(0);
+        let read = |number: u32| {
+            reads.set(reads.get() + 1);
+            vec![json!({"verbs": [number.to_string()], "resources": ["x".repeat(MAX_VALUE_BYTES / 2)]})]
+        };
+        assert!(gather(&role, Vec::from_iter(0..100_u32), |_, _| true, read).is_none());
+        assert_eq!(reads.get(), 2);
     }
 }

@@ -106,7 +106,7 @@ impl Reconciler for DaemonSetController {
             plan.events.push(note(&set, EventType::Warning, "SelectingAll", message.into()));
             return plan;
         }
-        let (pods, revisions) = pods_and_revisions::<DaemonSet>(view, &set.metadata, &wanted);
+        let (pods, revisions) = pods_and_revisions::<DaemonSet>(view, &set.metadata, &wanted, &|_| true);
         plan.operations = pods.operations;
         plan.operations.extend(revisions.operations);
         if !plan.operations.is_empty() {

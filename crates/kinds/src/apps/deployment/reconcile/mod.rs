@@ -21,7 +21,7 @@ use serde_json::json;
 
 use crate::framework::dependency::{Dependency, same_object};
 use crate::owned::{Claim, claim, matches, selector};
-use crate::plan::{EventNote, EventType, MAX_OPERATIONS, Operation, Plan};
+use crate::plan::{EventNote, EventType, Operation, Plan};
 use crate::reconciler::{Context, Reconciler, Trigger};
 use crate::view::{Key, ObjectChange, ResourceName, View};
 
@@ -89,7 +89,6 @@ impl Reconciler for DeploymentController {
         let Claim { owned, operations } = claim::<ReplicaSet>(view, &deployment.metadata, "apps/v1", "Deployment", &wanted);
         if !operations.is_empty() {
             plan.operations = operations;
-            plan.operations.truncate(MAX_OPERATIONS);
             return plan;
         }
         let rollout = Rollout::sort_out(&deployment, owned, view);

@@ -66,13 +66,9 @@ pub fn sync<K: k8s_openapi::Resource>(
 ) -> Plan {
     let mut plan = Plan::default();
     let Some(spec) = &set.spec else { return plan };
-    let Claim { owned, operations } = claim_records(view, PODS, &set.metadata, (K::API_VERSION, K::KIND), &selector(Some(&spec.selector)), None);
+    let Claim { owned, operations } =
+        claim_records(view, PODS, &set.metadata, (K::API_VERSION, K::KIND), &selector(Some(&spec.selector)), None, &|pod| pod.is_active_pod());
     plan.operations = operations;
-    // Only active pods are adopted or released.
-    plan.operations.retain(|operation| match operation {
-        Operation::Patch { key, .. } => view.record(&PODS, key).is_some_and(|pod| pod.is_active_pod()),
-        _ => true,
-    });
     plan.operations.truncate(MAX_CHANGES);
     let active: Vec<&Arc<Record>> = owned.iter().filter(|pod| pod.is_active_pod()).collect();
     let wanted = usize::try_from(spec.replicas.unwrap_or(1)).unwrap_or(0);

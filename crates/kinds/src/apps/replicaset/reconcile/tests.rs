@@ -164,3 +164,13 @@ fn largest_set_plans_what_a_thousand_replicas_plan_within_the_budget() {
     let huge = set(i32::MAX).replace(r#""image":"i""#, &format!(r#""args":["{}"]"#, "x".repeat(1 << 20)));
     assert_eq!(count(&plan(&World::new().with(&huge))), (1, 0, 0));
 }
+
+#[test]
+fn adoption_stops_at_the_budget_and_spends_none_on_finished_pods() {
+    let world = World::new().with(&set(3)).with(&pod("a", "", "", r#""phase":"Failed""#)).with(&pod("b", "", "", "")).with(&pod("c", "", "", ""));
+    let mut view = world.view().clone();
+    view.budget.bytes = 1;
+    let cut = ReplicaSetController.reconcile(&Key::new("a", "web"), &view, &context(), &mut ());
+    assert_eq!((count(&cut), count(&plan(&world))), ((0, 0, 1), (0, 0, 2)));
+    assert!(matches!(cut.operations.last(), Some(Operation::Patch { key, .. }) if *key == Key::new("a", "b")), "{cut:?}");
+}

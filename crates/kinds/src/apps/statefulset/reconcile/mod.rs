@@ -94,12 +94,9 @@ impl Reconciler for StatefulSetController {
         let Some(set) = view.get::<StatefulSet>(&key.namespace, &key.name) else { return plan };
         let Some(spec) = &set.spec else { return plan };
         let wanted = selector(Some(&spec.selector));
-        let (Claim { owned: pods, operations }, revisions) = pods_and_revisions::<StatefulSet>(view, &set.metadata, &wanted);
-        let is_member = |operation: &Operation| match operation {
-            Operation::Patch { key, .. } => identity::ordinal(&set, &key.name).is_some(),
-            _ => true,
-        };
-        plan.operations.extend(operations.into_iter().filter(is_member).chain(revisions.operations));
+        let (Claim { owned: pods, operations }, revisions) =
+            pods_and_revisions::<StatefulSet>(view, &set.metadata, &wanted, &|pod| identity::ordinal(&set, &pod.key.name).is_some());
+        plan.operations.extend(operations.into_iter().chain(revisions.operations));
         if !plan.operations.is_empty() {
             plan.operations.truncate(MAX_OPERATIONS);
             return plan;

@@ -125,7 +125,6 @@ impl Reconciler for JobController {
         if !operations.is_empty() {
             // The pods that change bring this key back.
             plan.operations = operations;
-            plan.operations.truncate(MAX_OPERATIONS);
             return plan;
         }
         let backoff = memory.entry(key.clone()).or_default().of_job(text(&job.metadata.uid));

@@ -4,11 +4,13 @@
 
 use k8s_openapi::api::rbac::v1::ClusterRole;
 use serde_json::{Value, json};
+use wheelhouse_meta::selector::LabelSelector;
 
 use super::aggregation;
+use crate::owned::matches;
 use crate::plan::{Operation, Plan};
 use crate::reconciler::{Context, Reconciler, Trigger};
-use crate::view::{Key, ResourceName, View};
+use crate::view::{Key, Record, ResourceName, View};
 
 const CLUSTER_ROLES: ResourceName = ResourceName::new("rbac.authorization.k8s.io", "clusterroles");
 
@@ -38,13 +40,19 @@ impl Reconciler for ClusterRoleAggregation {
         let mut plan = Plan::default();
         let Some(record) = view.record(&CLUSTER_ROLES, key) else { return plan };
         let Some(role) = record.typed::<ClusterRole>() else { return plan };
-        let roles: Vec<Value> = view.records(&CLUSTER_ROLES, None).map(|record| record.value()).collect();
-        let Some(rules) = aggregation::rules(&record.value(), &roles) else { return plan };
+        let others: Vec<&Record> = view.records(&CLUSTER_ROLES, None).map(|other| &**other).filter(|other| other.key != *key).collect();
+        let selects = |selector: &LabelSelector, other: &&Record| matches(selector, other.meta.labels.as_ref());
+        let Some(rules) = aggregation::gather(&record.value(), others, selects, rules_of) else { return plan };
         // Upstream applies no empty list: rules that somebody else wrote stay, ours go because they are no longer applied.
         let fields = if rules.is_empty() { json!({}) } else { json!({"rules": rules}) };
         plan.operations.push(Operation::apply::<ClusterRole>(&role.metadata, "", fields));
         plan
     }
+}
+
+fn rules_of(role: &Record) -> Vec<Value> {
+    let mut role = role.value();
+    role["rules"].as_array_mut().map(std::mem::take).unwrap_or_default()
 }
 
 #[cfg(test)]
