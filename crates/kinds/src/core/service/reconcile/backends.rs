@@ -1,6 +1,6 @@
 //! The pods behind a service, and what both endpoint controllers ask about them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::{Namespace, ObjectReference, Service, ServicePort, ServiceSpec};
@@ -8,6 +8,7 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::super::HEADLESS;
 use crate::reconciler::Trigger;
+use crate::validation::items;
 use crate::view::{Key, ObjectChange, Record, ResourceName, View};
 
 pub const SERVICES: ResourceName = ResourceName::new("", "services");
@@ -16,6 +17,11 @@ pub const PODS: ResourceName = ResourceName::new("", "pods");
 const HEADLESS_LABEL: &str = "service.kubernetes.io/headless";
 
 type Labels = BTreeMap<String, String>;
+
+/// The name and protocol of a container port.
+pub type PortName<'a> = (&'a str, &'a str);
+/// The numbers of those named ports of a pod that a service targets. Many ports of the service may target one, so this is all that is kept per pod.
+pub type NamedPorts<'a> = BTreeMap<PortName<'a>, i32>;
 
 /// The labels that pick the pods. None for services whose endpoints are somebody else's: without a selector, or mere aliases of a DNS name.
 pub fn selector(spec: &ServiceSpec) -> Option<&Labels> {
@@ -61,15 +67,35 @@ pub fn is_published(pod: &Record, terminating_too: bool) -> bool {
     pod.pod().has_address && !pod.pod().has_ended && (terminating_too || !pod.deleting())
 }
 
+/// The container port that a service port targets, unless it does so by number.
+pub fn target_name(port: &ServicePort) -> Option<PortName<'_>> {
+    let Some(IntOrString::String(name)) = &port.target_port else { return None };
+    Some((name.as_str(), protocol(&port.protocol)))
+}
+
+pub fn target_names(spec: &ServiceSpec) -> BTreeSet<PortName<'_>> {
+    items(&spec.ports).iter().filter_map(target_name).collect()
+}
+
+/// Of two ports with one name and protocol, the first counts.
+pub fn named_ports<'a>(pod: &'a Record, targets: &BTreeSet<PortName<'a>>) -> NamedPorts<'a> {
+    let mut named = NamedPorts::new();
+    for port in pod.pod().ports.iter() {
+        let name: PortName<'a> = (port.name.as_str(), protocol(&port.protocol));
+        if targets.contains(&name) {
+            named.entry(name).or_insert(port.number);
+        }
+    }
+    named
+}
+
 /// The number of the container port that a service port leads to. None when the pod has no port of that name and protocol.
-pub fn target_port(pod: &Record, port: &ServicePort) -> Option<i32> {
-    let name = match &port.target_port {
-        None => return Some(port.port),
-        Some(IntOrString::Int(number)) => return Some(*number),
-        Some(IntOrString::String(name)) => name,
-    };
-    let found = pod.pod().ports.iter().find(|candidate| candidate.name == *name && protocol(&candidate.protocol) == protocol(&port.protocol));
-    found.map(|found| found.number)
+pub fn target_port<'a>(named: &NamedPorts<'a>, port: &'a ServicePort) -> Option<i32> {
+    match &port.target_port {
+        None => Some(port.port),
+        Some(IntOrString::Int(number)) => Some(*number),
+        Some(IntOrString::String(_)) => named.get(&target_name(port)?).copied(),
+    }
 }
 
 fn protocol(given: &Option<String>) -> &str {

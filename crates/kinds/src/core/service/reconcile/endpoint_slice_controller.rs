@@ -10,7 +10,7 @@ use k8s_openapi::api::core::v1::{Service, ServiceSpec};
 use k8s_openapi::api::discovery::v1::{Endpoint, EndpointConditions, EndpointHints, EndpointPort, EndpointSlice, ForNode, ForZone};
 use serde_json::{Value, json};
 
-use super::backends::{self, SERVICES};
+use super::backends::{self, NamedPorts, PortName, SERVICES};
 use super::slice_packing::{Identity, Packing, identity, pack};
 use super::slices::{self, MANAGED_BY, PortsKey, SERVICE_NAME, SLICES, deletion, family_of, ports_key};
 use super::topology;
@@ -28,11 +28,8 @@ pub(super) const ZONE: &str = "topology.kubernetes.io/zone";
 
 pub struct EndpointSliceController;
 
-/// What one set of ports should lead to.
-struct Group {
-    ports: Vec<EndpointPort>,
-    endpoints: BTreeMap<Identity, Endpoint>,
-}
+/// What each set of ports should lead to. Only a slice that is written spells its ports out, as all sets together may hold pods times ports.
+type Groups<'a> = BTreeMap<NamedPorts<'a>, BTreeMap<Identity, Endpoint>>;
 
 impl Reconciler for EndpointSliceController {
     type Memory = TriggerTimes;
@@ -139,7 +136,7 @@ impl Sync<'_> {
     ) {
         let mut groups = self.groups(family, pods);
         if topology::is_auto(&self.service.metadata) {
-            let endpoints = groups.values_mut().flat_map(|group| group.endpoints.values_mut());
+            let endpoints = groups.values_mut().flat_map(|endpoints| endpoints.values_mut());
             plan.events.extend(topology::add_hints(self.service, family, existing, endpoints, self.view));
         }
         let mut by_ports: BTreeMap<PortsKey, Vec<Arc<EndpointSlice>>> = BTreeMap::new();
@@ -147,28 +144,33 @@ impl Sync<'_> {
             by_ports.entry(ports_key(items(&slice.ports))).or_default().push(slice.clone());
         }
         let mut packing = Packing::default();
-        let mut create: Vec<(Vec<EndpointPort>, Vec<Endpoint>)> = Vec::new();
+        let mut create: Vec<(Option<NamedPorts<'_>>, Vec<Endpoint>)> = Vec::new();
+        let targets: BTreeMap<&str, PortName<'_>> =
+            items(&self.spec.ports).iter().filter_map(|port| Some((text(&port.name), backends::target_name(port)?))).collect();
         for (ports, slices) in by_ports {
-            match groups.remove(&ports) {
-                Some(group) => {
-                    let packed = pack(&slices, group.endpoints, |slice| slice.metadata.labels.as_ref() == Some(&self.labels));
-                    create.extend(packed.create.into_iter().map(|endpoints| (group.ports.clone(), endpoints)));
+            let named: NamedPorts<'_> = ports.iter().filter_map(|(name, _, number, _)| Some((*targets.get(name.as_str())?, (*number)?))).collect();
+            let is_wanted = groups.contains_key(&named) && ports_key(&self.ports(&named)) == ports;
+            let wanted = if is_wanted { groups.remove(&named) } else { None };
+            match wanted {
+                Some(wanted) => {
+                    let packed = pack(&slices, wanted, |slice| slice.metadata.labels.as_ref() == Some(&self.labels));
+                    create.extend(packed.create.into_iter().map(|endpoints| (Some(named.clone()), endpoints)));
                     packing.update.extend(packed.update);
                     packing.delete.extend(packed.delete);
                 }
                 None => packing.delete.extend(slices),
             }
         }
-        for group in groups.into_values() {
-            let packed = pack(&[], group.endpoints, |_| true);
-            create.extend(packed.create.into_iter().map(|endpoints| (group.ports.clone(), endpoints)));
+        for (named, wanted) in groups {
+            let packed = pack(&[], wanted, |_| true);
+            create.extend(packed.create.into_iter().map(|endpoints| (Some(named.clone()), endpoints)));
         }
         // A service always has a slice, so that a proxy can tell "no endpoints" from "not looked at yet".
         if create.is_empty() && packing.delete.len() == existing.len() {
             if packing.delete.len() == 1 && self.is_placeholder(&packing.delete[0]) {
                 packing.delete.clear();
             } else {
-                create.push((Vec::new(), Vec::new()));
+                create.push((None, Vec::new()));
             }
         }
         for (slice, endpoints) in packing.update {
@@ -178,18 +180,20 @@ impl Sync<'_> {
         }
         // A slice that would go becomes one that would come: one write instead of two.
         let mut surplus = packing.delete.into_iter();
-        for (ports, endpoints) in create {
+        for (named, endpoints) in create {
+            let ports = || -> Vec<EndpointPort> { named.as_ref().map(|named| self.ports(named)).unwrap_or_default() };
             match surplus.next() {
-                Some(slice) if plan.has_room(self.view.budget) => plan.operations.push(self.update(&slice, &endpoints, Some(&ports))),
-                None if creations.has_room(self.view.budget) => creations.operations.push(self.create(family, &ports, &endpoints, names)),
+                Some(slice) if plan.has_room(self.view.budget) => plan.operations.push(self.update(&slice, &endpoints, Some(&ports()))),
+                None if creations.has_room(self.view.budget) => creations.operations.push(self.create(family, &ports(), &endpoints, names)),
                 _ => {}
             }
         }
         plan.operations.extend(surplus.map(|slice| deletion(&slice)));
     }
 
-    fn groups(&self, family: &str, pods: &[&Arc<Record>]) -> BTreeMap<PortsKey, Group> {
-        let mut groups: BTreeMap<PortsKey, Group> = BTreeMap::new();
+    fn groups<'p>(&'p self, family: &str, pods: &'p [&'p Arc<Record>]) -> Groups<'p> {
+        let targets = backends::target_names(self.spec);
+        let mut groups: Groups<'p> = BTreeMap::new();
         for pod in pods.iter().filter(|pod| backends::is_published(pod, true)) {
             let node = Some(pod.pod().node.as_str()).filter(|node| !node.is_empty());
             let known = node.and_then(|node| self.view.record(&NODES, &Key::cluster(node)));
@@ -198,18 +202,16 @@ impl Sync<'_> {
                 continue;
             }
             let Some(endpoint) = self.endpoint(family, pod, known.map(|node| &**node)) else { continue };
-            let ports = self.ports(pod);
-            let group = groups.entry(ports_key(&ports)).or_insert_with(|| Group { ports, endpoints: BTreeMap::new() });
-            group.endpoints.insert(identity(&endpoint), endpoint);
+            groups.entry(backends::named_ports(pod, &targets)).or_default().insert(identity(&endpoint), endpoint);
         }
         groups
     }
 
-    fn ports(&self, pod: &Record) -> Vec<EndpointPort> {
+    fn ports(&self, named: &NamedPorts<'_>) -> Vec<EndpointPort> {
         let resolved = items(&self.spec.ports).iter().filter_map(|port| {
             Some(EndpointPort {
                 name: Some(text(&port.name).to_owned()),
-                port: Some(backends::target_port(pod, port)?),
+                port: Some(backends::target_port(named, port)?),
                 protocol: Some(port.protocol.clone().unwrap_or_else(|| "TCP".to_owned())),
                 app_protocol: port.app_protocol.clone(),
             })

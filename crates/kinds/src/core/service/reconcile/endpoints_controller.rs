@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use k8s_openapi::api::core::v1::{EndpointAddress, EndpointPort, EndpointSubset, Endpoints, Service, ServiceSpec};
+use k8s_openapi::api::core::v1::{EndpointAddress, EndpointPort, EndpointSubset, Endpoints, Service, ServicePort, ServiceSpec};
 use serde_json::{Value, json};
 
-use super::backends::{self, SERVICES};
+use super::backends::{self, NamedPorts, PortName, SERVICES};
 use super::repack::{repack, truncate};
 use super::trigger_time::{self, TriggerTimes};
 use crate::plan::{DeleteOptions, EventNote, EventType, Operation, Plan};
@@ -26,6 +26,8 @@ const MANAGER: &str = "endpoint-controller";
 const LEADER: &str = "control-plane.alpha.kubernetes.io/leader";
 /// Addresses that one object may hold, so that it stays small enough to be sent around; slices have the rest. The annotation tells of a cut.
 const MAX_ADDRESSES: usize = 1000;
+/// Ports after which further port numbers of pods are cut as well. That many fill most of the largest object that can be stored.
+const MAX_PORTS: usize = 20_000;
 const OVER_CAPACITY: &str = "endpoints.kubernetes.io/over-capacity";
 
 /// How long new Endpoints with this controller's label wait for their Service. Backup tools
@@ -93,8 +95,9 @@ impl Reconciler for EndpointsController {
         }
         let pods = backends::pods(view, key);
         let time = memory.observe(key, &service, &pods);
-        let mut subsets = repack(&subsets_of(&pods, &service, spec));
-        let cut = truncate(&mut subsets, MAX_ADDRESSES);
+        let (scattered, lacks_ports) = subsets_of(&pods, &service, spec);
+        let mut subsets = repack(&scattered);
+        let cut = truncate(&mut subsets, MAX_ADDRESSES) || lacks_ports;
         if let Some(failure) = cx.failure.filter(|failure| failure.resource == ENDPOINTS) {
             plan.events.push(failure_note(key, current.map_or("", |record| record.uid()), current.is_none(), &failure.message));
         }
@@ -137,33 +140,48 @@ fn is_right(record: &Record, subsets: &[EndpointSubset], labels: &BTreeMap<Strin
     old == subsets && stored.metadata.labels.as_ref() == Some(labels) && annotated == cut
 }
 
-/// The pods' addresses, in one subset for each way in which they resolve the service's ports.
-fn subsets_of(pods: &[&Arc<Record>], service: &Service, spec: &ServiceSpec) -> Vec<EndpointSubset> {
+/// The pods' addresses: one subset for the ports that target a number, and one for each number of each named target. Also whether any were cut.
+fn subsets_of(pods: &[&Arc<Record>], service: &Service, spec: &ServiceSpec) -> (Vec<EndpointSubset>, bool) {
     let unready_too = spec.publish_not_ready_addresses == Some(true);
-    let ports = items(&spec.ports);
-    let is_portless = ports.is_empty() && !backends::has_cluster_ip(spec);
-    let mut subsets: BTreeMap<Vec<Option<i32>>, EndpointSubset> = BTreeMap::new();
+    let targets = backends::target_names(spec);
+    let mut by_target: BTreeMap<Option<PortName<'_>>, Vec<&ServicePort>> = BTreeMap::new();
+    for port in items(&spec.ports) {
+        by_target.entry(backends::target_name(port)).or_default().push(port);
+    }
+    if by_target.is_empty() && !backends::has_cluster_ip(spec) {
+        by_target.insert(None, Vec::new());
+    }
+    let mut subsets: BTreeMap<Option<(PortName<'_>, i32)>, EndpointSubset> = BTreeMap::new();
+    let mut total = 0;
+    let mut is_cut = false;
     for pod in pods.iter().filter(|pod| backends::is_published(pod, unready_too)) {
         let Some(address) = address(pod, service, spec) else { continue };
-        let numbers: Vec<Option<i32>> = ports.iter().map(|port| backends::target_port(pod, port)).collect();
-        if is_portless || numbers.iter().any(Option::is_some) {
-            let subset = subsets.entry(numbers).or_default();
+        let named = backends::named_ports(pod, &targets);
+        for target in std::iter::once(None).chain(named.iter().map(|(name, number)| Some((*name, *number)))) {
+            let Some(ports) = by_target.get(&target.map(|(name, _)| name)) else { continue };
+            if total >= MAX_PORTS && !subsets.contains_key(&target) {
+                is_cut = true;
+                continue;
+            }
+            let subset = subsets.entry(target).or_insert_with(|| {
+                total += ports.len();
+                let ports: Vec<EndpointPort> = ports.iter().filter_map(|port| endpoint_port(&named, port)).collect();
+                EndpointSubset { ports: Some(ports), ..EndpointSubset::default() }
+            });
             let list = if unready_too || pod.pod().is_ready { &mut subset.addresses } else { &mut subset.not_ready_addresses };
-            list.get_or_insert_default().push(address);
+            list.get_or_insert_default().push(address.clone());
         }
     }
-    let with_ports = |(numbers, subset): (Vec<Option<i32>>, EndpointSubset)| {
-        let resolved = ports.iter().zip(numbers).filter_map(|(port, number)| {
-            Some(EndpointPort {
-                name: port.name.clone().filter(|name| !name.is_empty()),
-                port: number?,
-                protocol: Some(port.protocol.clone().unwrap_or_else(|| "TCP".to_owned())),
-                app_protocol: port.app_protocol.clone(),
-            })
-        });
-        EndpointSubset { ports: Some(resolved.collect()), ..subset }
-    };
-    subsets.into_iter().map(with_ports).collect()
+    (subsets.into_values().collect(), is_cut)
+}
+
+fn endpoint_port(named: &NamedPorts<'_>, port: &ServicePort) -> Option<EndpointPort> {
+    Some(EndpointPort {
+        name: port.name.clone().filter(|name| !name.is_empty()),
+        port: backends::target_port(named, port)?,
+        protocol: Some(port.protocol.clone().unwrap_or_else(|| "TCP".to_owned())),
+        app_protocol: port.app_protocol.clone(),
+    })
 }
 
 /// Endpoints are of one family only: the service's first.

@@ -302,3 +302,22 @@ fn cut_plan_keeps_the_slices_whose_endpoints_have_no_new_place_yet() {
     assert!(cut.is_cut && matches!(cut.operations[..], [Operation::Update { .. }]), "{cut:?}");
     assert!(matches!(plan(&world).operations[..], [Operation::Update { .. }, Operation::Update { .. }, Operation::Delete { .. }]));
 }
+
+#[test]
+fn pods_with_a_number_each_for_many_ports_get_their_slices_one_budget_at_a_time() {
+    let mut object: Value = serde_json::from_str(&service("")).unwrap();
+    let ports: Vec<Value> = (1..=2000).map(|n| json!({"name": format!("p{n}"), "port": n, "targetPort": "web"})).collect();
+    object["spec"]["ports"] = json!(ports);
+    let mut world = World::new().with(NODE).with(&object.to_string());
+    for n in 1..=200 {
+        world = world.with(&pod(&format!("p{n}"), &format!("10.0.0.{n}"), true, "").replace("8080", &n.to_string()));
+    }
+    for n in 1..=2 {
+        let cut = plan(&world);
+        let slice = written(&cut);
+        assert!(cut.is_cut);
+        assert_eq!(slice["ports"][1999], json!({"name": "p2000", "port": n, "protocol": "TCP"}));
+        assert_eq!(slice["endpoints"][0]["addresses"], json!([format!("10.0.0.{n}")]));
+        world = carried_out(world, &cut);
+    }
+}

@@ -124,3 +124,20 @@ fn readiness_of_an_unpublished_pod_triggers_only_while_it_terminates() {
         assert_eq!(keys.len(), expected);
     }
 }
+
+#[test]
+fn pods_with_a_number_each_for_many_ports_are_cut() {
+    let mut object: Value = serde_json::from_str(&service("")).unwrap();
+    let ports: Vec<Value> = (1..=MAX_PORTS / 10).map(|n| json!({"name": format!("p{n}"), "port": n, "targetPort": "web"})).collect();
+    object["spec"]["ports"] = json!(ports);
+    let mut world = World::new().with(&object.to_string());
+    for n in 1..=50 {
+        let containers = json!([{"name": "c", "ports": [{"name": "web", "containerPort": n}]}]).to_string();
+        world = world.with(&pod(&format!("p{n:02}"), &format!("10.0.0.{n}"), true).replace("[]", &containers));
+    }
+    let object = written(&plan(&world));
+    assert_eq!(object["metadata"]["annotations"][OVER_CAPACITY], "truncated");
+    assert_eq!(object["subsets"].as_array().unwrap().len(), 10);
+    world.put(object);
+    assert!(plan(&world).is_empty());
+}
