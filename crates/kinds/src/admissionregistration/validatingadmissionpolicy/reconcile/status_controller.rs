@@ -19,6 +19,8 @@ const POLICIES: ResourceName = ResourceName::new(GROUP, "validatingadmissionpoli
 
 /// Kinds that one policy is checked against; upstream's limit.
 const MAX_KINDS: usize = 10;
+/// Combinations of group, version and resource that are looked up. A rule names the product of three lists.
+const MAX_LOOKUPS: usize = 10_000;
 
 /// Keyed by the policy.
 pub struct PolicyStatusController;
@@ -65,10 +67,11 @@ impl Reconciler for PolicyStatusController {
 fn warnings(policy: &ValidatingAdmissionPolicy, view: &View) -> Vec<ExpressionWarning> {
     let spec = policy.spec.clone().unwrap_or_default();
     let targets = targets(policy, view);
+    let environments: Vec<Environment> = targets.iter().map(|target| environment(policy, &target.of)).collect();
     let mut found = Vec::new();
     let mut about = |expression: &str, field: String| {
-        let faults = targets.iter().filter_map(|target| {
-            let why = check(expression, &environment(policy, &target.of)).err()?;
+        let faults = targets.iter().zip(&environments).filter_map(|(target, names)| {
+            let why = check(expression, names).err()?;
             Some(format!("{}: {why}\n", target.name))
         });
         let faults: Vec<String> = faults.collect();
@@ -94,30 +97,26 @@ fn environment(policy: &ValidatingAdmissionPolicy, of: &Type) -> Environment {
     })
 }
 
-/// The kinds that the constraints name.
+/// The first kinds that the constraints name.
 fn targets(policy: &ValidatingAdmissionPolicy, view: &View) -> Vec<Target> {
     let constraints = policy.spec.as_ref().and_then(|spec| spec.match_constraints.as_ref());
     let mut targets: Vec<Target> = Vec::new();
-    let mut resolved = BTreeSet::new();
-    for rule in constraints.map(|c| items(&c.resource_rules)).unwrap_or_default() {
-        for group in items(&rule.api_groups) {
-            for version in items(&rule.api_versions) {
-                for resource in items(&rule.resources) {
-                    if resolved.contains(&(group, version, resource)) {
-                        continue;
-                    }
-                    let builtin = types::of_resource(view.minor(), group, version, resource).map(|(kind, of)| (kind.to_owned(), of));
-                    let Some((kind, of)) = builtin.or_else(|| types::of_custom_resource(view, group, version, resource)) else { continue };
-                    resolved.insert((group, version, resource));
-                    let version = if group.is_empty() { version.clone() } else { format!("{group}/{version}") };
-                    targets.push(Target { name: format!("{version}, Kind={kind}"), of });
-                }
-            }
+    let rules = constraints.map(|c| items(&c.resource_rules)).unwrap_or_default();
+    let groups = rules.iter().flat_map(|rule| items(&rule.api_groups).iter().map(move |group| (rule, group)));
+    let versions = groups.flat_map(|(rule, group)| items(&rule.api_versions).iter().map(move |version| (rule, group, version)));
+    let named = versions.flat_map(|(rule, group, version)| items(&rule.resources).iter().map(move |resource| (group, version, resource)));
+    let mut tried = BTreeSet::new();
+    for (group, version, resource) in named.take(MAX_LOOKUPS).filter(|names| tried.insert(*names)) {
+        let builtin = types::of_resource(view.minor(), group, version, resource).map(|(kind, of)| (kind.to_owned(), of));
+        let Some((kind, of)) = builtin.or_else(|| types::of_custom_resource(view, group, version, resource)) else { continue };
+        let version = if group.is_empty() { version.clone() } else { format!("{group}/{version}") };
+        targets.push(Target { name: format!("{version}, Kind={kind}"), of });
+        if targets.len() == MAX_KINDS {
+            break;
         }
     }
     targets.sort_by(|a, b| a.name.cmp(&b.name));
     targets.dedup_by(|a, b| a.name == b.name);
-    targets.truncate(MAX_KINDS);
     targets
 }
 
@@ -170,5 +169,14 @@ mod tests {
             "{text}"
         );
         assert!(text.contains("undefined field 'nope'"));
+    }
+
+    #[test]
+    fn rule_of_three_long_lists_is_not_looked_up_in_full() {
+        let list = |first: &str| -> Vec<String> { std::iter::once(first.to_owned()).chain((0..5000).map(|n| format!("n{n}"))).collect() };
+        let rule = serde_json::json!({"apiGroups": list("apps"), "apiVersions": list("v1"), "resources": list("deployments")});
+        let policy = serde_json::json!({"metadata": {}, "spec": {"matchConstraints": {"resourceRules": [rule]}}});
+        let found = targets(&serde_json::from_value(policy).unwrap(), World::new().view());
+        assert_eq!(Vec::from_iter(found.iter().map(|target| target.name.as_str())), ["apps/v1, Kind=Deployment"]);
     }
 }

@@ -167,8 +167,8 @@ fn accept(
         names.singular.clone_from(&wanted.singular);
     }
     let short = items(&wanted.short_names);
-    let held = items(&accepted.short_names);
-    if short.iter().all(|name| free(name, if held.contains(name) { name } else { "" }, &taken.resources, "ShortNamesConflict")) {
+    let held: BTreeSet<&String> = items(&accepted.short_names).iter().collect();
+    if short.iter().all(|name| free(name, if held.contains(&name) { name } else { "" }, &taken.resources, "ShortNamesConflict")) {
         names.short_names.clone_from(&wanted.short_names);
     }
     if free(&wanted.kind, &accepted.kind, &taken.kinds, "KindConflict") {
