@@ -41,6 +41,8 @@ pub struct Tallies {
     by_selector: BySelector<Arc<str>>,
     none: NodeCounts,
     tick: u64,
+    /// The last tick that dropped tallies. A second pass in one tick would only walk those of the same pod.
+    swept: u64,
 }
 
 impl Tallies {
@@ -55,7 +57,8 @@ impl Tallies {
             tally.used = self.tick;
             return;
         }
-        if self.by_key.len() >= MAX_TALLIES {
+        if self.by_key.len() >= MAX_TALLIES && self.swept < self.tick {
+            self.swept = self.tick;
             let mut ticks: Vec<u64> = self.by_key.values().map(|tally| tally.used).collect();
             let (median, now) = (*ticks.select_nth_unstable(MAX_TALLIES / 2).1, self.tick);
             self.forget(|tally| tally.used <= median && tally.used < now);

@@ -74,9 +74,7 @@ pub struct NodeInfo {
 
 impl NodeInfo {
     pub fn add(&mut self, pod: Arc<PodInfo>) {
-        self.requested.add(&pod.requests);
-        self.scored.0 += pod.scored_requests.0;
-        self.scored.1 += pod.scored_requests.1;
+        add_requests(&mut self.requested, &mut self.scored, &pod);
         self.host_ports.extend(pod.host_ports.iter().cloned());
         self.pods.push(pod);
     }
@@ -85,9 +83,17 @@ impl NodeInfo {
     pub fn remove(&mut self, pod: &Arc<PodInfo>) -> Option<Arc<PodInfo>> {
         let at = self.pods.iter().position(|other| Arc::ptr_eq(other, pod))?;
         let pod = self.pods.swap_remove(at);
-        self.requested.subtract(&pod.requests);
-        self.scored.0 -= pod.scored_requests.0;
-        self.scored.1 -= pod.scored_requests.1;
+        if self.requested.is_saturated() || self.scored.0 == i64::MAX || self.scored.1 == i64::MAX {
+            self.requested = Resources::default();
+            self.scored = (0, 0);
+            for other in &self.pods {
+                add_requests(&mut self.requested, &mut self.scored, other);
+            }
+        } else {
+            self.requested.subtract(&pod.requests);
+            self.scored.0 -= pod.scored_requests.0;
+            self.scored.1 -= pod.scored_requests.1;
+        }
         for port in &pod.host_ports {
             if let Some(at) = self.host_ports.iter().position(|used| used == port) {
                 self.host_ports.swap_remove(at);
@@ -95,6 +101,13 @@ impl NodeInfo {
         }
         Some(pod)
     }
+}
+
+/// A pod that names its node passes no filter, so the sums can have any size.
+fn add_requests(requested: &mut Resources, scored: &mut (i64, i64), pod: &PodInfo) {
+    requested.add(&pod.requests);
+    scored.0 = scored.0.saturating_add(pod.scored_requests.0);
+    scored.1 = scored.1.saturating_add(pod.scored_requests.1);
 }
 
 #[cfg(test)]

@@ -25,12 +25,13 @@ pub struct Resources {
 }
 
 impl Resources {
-    /// Reads a resource list. Names that are none of a node's resources are left out, as are quantities that do not parse.
+    /// Reads a resource list. Names that are none of a node's resources are left out, as are quantities that are negative or do not parse.
     pub fn from_list(list: Option<&BTreeMap<String, ApiQuantity>>) -> Self {
         let mut total = Self::default();
         for (name, quantity) in list.into_iter().flatten() {
             let Ok(quantity) = Quantity::parse(&quantity.0) else { continue };
             match name.as_str() {
+                _ if quantity.sign() < 0 => {}
                 "cpu" => total.milli_cpu = quantity.milli_value(),
                 "memory" => total.memory = quantity.value(),
                 "ephemeral-storage" => total.ephemeral_storage = quantity.value(),
@@ -45,13 +46,14 @@ impl Resources {
         self.scalar.binary_search_by(|(known, _)| (**known).cmp(name)).map_or(0, |at| self.scalar[at].1)
     }
 
+    /// Saturates, because a sum that wrapped would fit anywhere.
     pub fn add(&mut self, other: &Self) {
-        self.combine(other, |a, b| a + b);
+        self.combine(other, i64::saturating_add);
     }
 
-    /// For the parts of one pod, whose sum would otherwise turn negative and fit anywhere. [`Resources::subtract`] does not undo it.
-    fn saturating_add(&mut self, other: &Self) {
-        self.combine(other, i64::saturating_add);
+    /// Whether an amount may have saturated, so that [`Resources::subtract`] does not undo [`Resources::add`].
+    pub(crate) fn is_saturated(&self) -> bool {
+        [self.milli_cpu, self.memory, self.ephemeral_storage].contains(&i64::MAX) || self.scalar.iter().any(|(_, amount)| *amount == i64::MAX)
     }
 
     pub fn subtract(&mut self, other: &Self) {
@@ -92,18 +94,18 @@ pub fn pod_requests(pod: &Pod, defaults: bool) -> Resources {
 
     let mut total = Resources::default();
     for container in &spec.containers {
-        total.saturating_add(&request(container, statuses));
+        total.add(&request(container, statuses));
     }
     let mut sidecars = Resources::default();
     let mut starting = Resources::default();
     for container in spec.init_containers.iter().flatten() {
         let mut wanted = request(container, init_statuses);
         if container.restart_policy.as_deref() == Some("Always") {
-            total.saturating_add(&wanted);
-            sidecars.saturating_add(&wanted);
+            total.add(&wanted);
+            sidecars.add(&wanted);
             wanted = sidecars.clone();
         } else {
-            wanted.saturating_add(&sidecars);
+            wanted.add(&sidecars);
         }
         starting.raise_to(&wanted);
     }
@@ -111,7 +113,7 @@ pub fn pod_requests(pod: &Pod, defaults: bool) -> Resources {
     if let Some(list) = spec.resources.as_ref().and_then(|resources| resources.requests.as_ref()) {
         override_with_pod_level(&mut total, list);
     }
-    total.saturating_add(&Resources::from_list(spec.overhead.as_ref()));
+    total.add(&Resources::from_list(spec.overhead.as_ref()));
     total
 }
 

@@ -26,6 +26,8 @@ pub type NodeId = usize;
 
 /// Sets of eligible nodes kept at once, at a byte for each node. Pods with the same topology keys and node constraints share one.
 const MAX_ELIGIBLE: usize = 256;
+/// Topologies kept for later pods, at four bytes for each node. A cluster has a handful of topology keys, but a pod may name any.
+const MAX_TOPOLOGIES: usize = 256;
 
 /// A PodDisruptionBudget as preemption reads it.
 #[derive(Debug)]
@@ -386,6 +388,9 @@ impl Snapshot {
 
     /// Makes the counts and domains ready that a cycle is going to read. What an earlier call made may be dropped.
     pub fn prepare<'a>(&mut self, pod: &PodInfo, matchers: impl IntoIterator<Item = &'a Arc<PodMatcher>>, labels: impl IntoIterator<Item = &'a str>) {
+        if self.topologies.len() > MAX_TOPOLOGIES {
+            self.topologies.clear();
+        }
         self.tallies.begin();
         for matcher in matchers {
             self.tallies.prepare(matcher, || {

@@ -33,7 +33,7 @@ pub fn score(pod: &PodInfo, snapshot: &Snapshot, nodes: &[NodeId], nodes_in_all:
     let one = |id: &NodeId| {
         let images = &snapshot.facts(*id).images;
         let sizes = known.iter().filter_map(|(image, share)| Some((*images.get(*image)? as f64 * share) as i64));
-        let sum = sizes.sum::<i64>().clamp(LEAST, most);
+        let sum = sizes.fold(0_i64, i64::saturating_add).clamp(LEAST, most);
         MAX_SCORE * (sum - LEAST) / (most - LEAST)
     };
     Some(nodes.iter().map(one).collect())

@@ -19,7 +19,7 @@ pub fn score(pod: &PodInfo, snapshot: &Snapshot, nodes: &[NodeId]) -> Option<Vec
     let scores_change = snapshot.has(Gate::BalancedAllocationDelta);
     let one = |id: &NodeId| {
         let Room { requested: (milli_cpu, memory), allocatable, .. } = *snapshot.room(*id);
-        let with = balance(milli_cpu + pod.requests.milli_cpu, memory + pod.requests.memory, allocatable);
+        let with = balance(milli_cpu.saturating_add(pod.requests.milli_cpu), memory.saturating_add(pod.requests.memory), allocatable);
         if !scores_change {
             return with;
         }

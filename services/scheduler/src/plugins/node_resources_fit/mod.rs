@@ -39,13 +39,13 @@ pub fn filter(pod: &PodInfo, node: &NodeInfo, facts: &NodeFacts, from_devices: &
 
 /// The mean of the shares of CPU and memory that would be left, or with `MostAllocated` be used.
 pub fn score(pod: &PodInfo, snapshot: &Snapshot, nodes: &[NodeId]) -> Vec<i64> {
-    let left = |wanted: i64, has: i64| if wanted > has { 0 } else { (has - wanted) * MAX_SCORE / has };
-    let used = |wanted: i64, has: i64| wanted.min(has) * MAX_SCORE / has;
+    let left = |wanted: i64, has: i64| if wanted > has { 0 } else { percent(has - wanted, has) };
+    let used = |wanted: i64, has: i64| percent(wanted.min(has), has);
     let packs = snapshot.scoring == Scoring::MostAllocated;
     let one = |id: &NodeId| {
         let room = snapshot.room(*id);
-        let cpu = (room.scored.0 + pod.scored_requests.0, room.allocatable.0);
-        let memory = (room.scored.1 + pod.scored_requests.1, room.allocatable.1);
+        let cpu = (room.scored.0.saturating_add(pod.scored_requests.0), room.allocatable.0);
+        let memory = (room.scored.1.saturating_add(pod.scored_requests.1), room.allocatable.1);
         let (mut sum, mut weights) = (0, 0);
         for (wanted, has) in [cpu, memory].into_iter().filter(|(_, has)| *has != 0) {
             sum += if packs { used(wanted, has) } else { left(wanted, has) };
@@ -54,6 +54,11 @@ pub fn score(pod: &PodInfo, snapshot: &Snapshot, nodes: &[NodeId]) -> Vec<i64> {
         if weights == 0 { 0 } else { sum / weights }
     };
     nodes.iter().map(one).collect()
+}
+
+/// `part` is at most `whole`, which is positive.
+fn percent(part: i64, whole: i64) -> i64 {
+    part.checked_mul(MAX_SCORE).map_or_else(|| part / (whole / MAX_SCORE), |scaled| scaled / whole)
 }
 
 pub fn helps(pod: &PodInfo, change: &Change) -> bool {
@@ -142,5 +147,34 @@ mod tests {
         let nodes = world.snapshot.order();
         assert_eq!(score(&pod_with("p", "1", "2Gi"), &world.snapshot, &nodes), [75, 20]);
         assert_eq!(score(&pod_with("p", "3", "2Gi"), &world.snapshot, &nodes), [87, 37]);
+    }
+
+    #[test]
+    fn huge_bound_pods_fill_their_node_until_they_leave() {
+        let mut world = World::default();
+        world.node("n", sized("4", "8Gi", "10"));
+        world.snapshot.place(pod_with("small", "2", "4Gi"), "n");
+        let huge = ["a", "b"].map(|name| pod_with(name, "9P", "9E"));
+        for bound in &huge {
+            world.snapshot.place(bound.clone(), "n");
+        }
+        let id = world.snapshot.id("n").unwrap();
+        let wanted = pod_with("p", "1", "2Gi");
+        for bound in &huge {
+            assert!(filter(&wanted, world.snapshot.node(id), world.snapshot.facts(id), &[]).is_err() && !world.snapshot.room(id).takes(&wanted));
+            assert_eq!(score(&wanted, &world.snapshot, &[id]), [0]);
+            world.snapshot.remove(&bound.key);
+        }
+        assert_eq!(world.snapshot.room(id).requested, (2000, 4 << 30));
+        assert_eq!(score(&wanted, &world.snapshot, &[id]), [25]);
+        world.snapshot.check();
+    }
+
+    #[test]
+    fn huge_node_scores_its_share() {
+        let mut world = World::default();
+        world.node("n", sized("4P", "8E", "10"));
+        let nodes = world.snapshot.order();
+        assert_eq!(score(&pod_with("p", "1P", "2E"), &world.snapshot, &nodes), [75]);
     }
 }

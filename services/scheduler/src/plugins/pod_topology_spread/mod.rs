@@ -5,6 +5,8 @@
 
 use std::sync::Arc;
 
+use wheelhouse_base::fnv;
+
 use crate::change::Change;
 use crate::index::{Eligible, Topology};
 use crate::node::NodeFacts;
@@ -49,9 +51,10 @@ pub fn state(pod: &PodInfo, snapshot: &Snapshot, order: &[NodeId]) -> Option<Sta
     if pod.hard_spread.is_empty() {
         return None;
     }
+    let common = Common::of(&pod.hard_spread, true, pod, snapshot);
     let constraints = pod.hard_spread.iter().map(|spread| {
         let topology = snapshot.topology(&spread.term.topology_key);
-        let eligible = eligible(spread, &pod.hard_spread, pod, snapshot, order);
+        let eligible = eligible(spread, &common, pod, snapshot, order);
         let (counts, occupied) = count(spread, &eligible, &topology, snapshot);
         let is_everywhere = occupied.len() == eligible.domains && eligible.domains >= spread.min_domains;
         let least = if is_everywhere { occupied.iter().map(|domain| counts[*domain]).min().unwrap_or(0) } else { 0 };
@@ -75,16 +78,33 @@ fn count(spread: &Spread, eligible: &Eligible, topology: &Topology, snapshot: &S
     (counts, occupied)
 }
 
-/// The nodes that `spread` includes and that have the labels of all `required` constraints.
-fn eligible(spread: &Spread, required: &[Spread], pod: &PodInfo, snapshot: &Snapshot, order: &[NodeId]) -> Arc<Eligible> {
-    let labels: Vec<&str> = std::iter::once(spread).chain(required).map(|spread| spread.term.topology_key.as_str()).collect();
-    let inputs = (&labels, spread.honor_affinity.then_some(&pod.nodes), spread.honor_taints.then(|| pod.tolerations()));
-    snapshot.eligible(format!("{inputs:?}"), || {
-        let topologies: Vec<Arc<Topology>> = labels.iter().map(|label| snapshot.topology(label)).collect();
+/// What decides the eligible nodes of all constraints of a pod. Reading it for each would cost the square of their number.
+struct Common {
+    /// The labels that a node must have.
+    required: Vec<Arc<Topology>>,
+    /// Of those labels, and of the node affinity and the tolerations that any constraint honors.
+    hash: u64,
+}
+
+impl Common {
+    fn of(spreads: &[Spread], require_all: bool, pod: &PodInfo, snapshot: &Snapshot) -> Self {
+        let labels: Vec<&str> = spreads.iter().filter(|_| require_all).map(|spread| spread.term.topology_key.as_str()).collect();
+        let nodes = spreads.iter().any(|spread| spread.honor_affinity).then_some(&pod.nodes);
+        let tolerations = spreads.iter().any(|spread| spread.honor_taints).then(|| pod.tolerations());
+        let inputs = format!("{labels:?} {nodes:?} {tolerations:?}");
+        Self { required: labels.iter().map(|label| snapshot.topology(label)).collect(), hash: fnv::hash64(inputs.bytes()) }
+    }
+}
+
+/// The nodes that `spread` includes and that have all required labels.
+fn eligible(spread: &Spread, common: &Common, pod: &PodInfo, snapshot: &Snapshot, order: &[NodeId]) -> Arc<Eligible> {
+    let label = &spread.term.topology_key;
+    snapshot.eligible(format!("{} {} {} {label}", common.hash, spread.honor_affinity, spread.honor_taints), || {
+        let own = snapshot.topology(label);
         let mut nodes = vec![false; order.iter().max().map_or(0, |last| last + 1)];
-        let mut domains = vec![false; topologies[0].len];
-        for id in order.iter().copied().filter(|id| topologies.iter().all(|topology| topology.domain(*id).is_some())) {
-            if let Some(domain) = topologies[0].domain(id).filter(|_| includes(spread, pod, snapshot.facts(id))) {
+        let mut domains = vec![false; own.len];
+        for id in order.iter().copied().filter(|id| common.required.iter().all(|topology| topology.domain(*id).is_some())) {
+            if let Some(domain) = own.domain(id).filter(|_| includes(spread, pod, snapshot.facts(id))) {
                 (nodes[id], domains[domain]) = (true, true);
             }
         }
@@ -118,6 +138,7 @@ pub fn score(pod: &PodInfo, soft: &[Spread], require_all: bool, snapshot: &Snaps
     let topologies: Vec<Arc<Topology>> = soft.iter().map(|spread| snapshot.topology(&spread.term.topology_key)).collect();
     let complete = |id: NodeId| topologies.iter().all(|topology| topology.domain(id).is_some());
     let ignored: Vec<bool> = nodes.iter().map(|id| require_all && !complete(*id)).collect();
+    let common = Common::of(soft, require_all, pod, snapshot);
     let mut scores = vec![0.0; nodes.len()];
     for (spread, topology) in soft.iter().zip(&topologies) {
         let by_host = spread.term.topology_key == HOSTNAME;
@@ -135,7 +156,7 @@ pub fn score(pod: &PodInfo, soft: &[Spread], require_all: bool, snapshot: &Snaps
             // Nodes without the label count as one more domain.
             let mut seen = vec![false; topology.len + 1];
             let size = counted.filter(|id| !std::mem::replace(&mut seen[topology.domain(*id).unwrap_or(topology.len)], true)).count();
-            let eligible = eligible(spread, if require_all { soft } else { &[] }, pod, snapshot, order);
+            let eligible = eligible(spread, &common, pod, snapshot, order);
             (size, count(spread, &eligible, topology, snapshot).0)
         };
         let weight = ((size + 2) as f64).ln();
@@ -284,5 +305,19 @@ mod tests {
         let leaving = pod("x", json!({"metadata": {"labels": {"app": "a"}, "deletionTimestamp": "2026-01-01T00:00:00Z"}}));
         assert!(!helps(&wanted, &Change::Pod { old: Some(running), new: Some(leaving.clone()) }));
         assert!(helps(&wanted, &Change::Pod { old: Some(leaving), new: None }));
+    }
+
+    #[test]
+    fn pod_with_thousands_of_topology_keys_is_filtered_and_leaves_none_behind() {
+        let constraint = |n: u32| json!({"maxSkew": 1, "topologyKey": format!("k{n}"), "whenUnsatisfiable": "DoNotSchedule"});
+        let constraints: Vec<Value> = (0..10_000).map(constraint).collect();
+        let wide = pod("wide", json!({"spec": {"topologySpreadConstraints": constraints}}));
+        let mut world = World::default();
+        world.node("n", json!({"metadata": {"labels": {"k0": "a"}}}));
+        let order = world.prepare(&wide);
+        assert!(!filter(&state(&wide, &world.snapshot, &order).unwrap(), order[0]).unwrap_err().resolvable);
+        assert_eq!(world.snapshot.topology("k0").len, 1);
+        world.prepare(&pod("plain", json!({})));
+        assert_eq!(world.snapshot.topology("k0").len, 0);
     }
 }

@@ -1,5 +1,7 @@
 //! Volumes that only one pod may have: those of claims with the access mode `ReadWriteOncePod`, and disks that pods name without a claim.
 
+use std::collections::BTreeSet;
+
 use k8s_openapi::api::core::v1::{PodSpec, Volume};
 
 use crate::change::Change;
@@ -15,34 +17,36 @@ const CONFLICT: &str = "node(s) had no available disk";
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Disk {
     name: String,
+    /// Only for Ceph, whose images of one name are the same if they share a monitor.
+    monitors: BTreeSet<String>,
     read_only: bool,
 }
 
 impl Disk {
     fn conflicts(&self, other: &Self) -> bool {
-        self.name == other.name && !(self.read_only && other.read_only)
+        let is_same = self.name == other.name && (self.monitors.is_empty() || !self.monitors.is_disjoint(&other.monitors));
+        is_same && !(self.read_only && other.read_only)
     }
 }
 
 pub fn disks(spec: &PodSpec) -> Vec<Disk> {
-    spec.volumes.iter().flatten().flat_map(disks_of).collect()
+    spec.volumes.iter().flatten().filter_map(disk_of).collect()
 }
 
-/// An image of Ceph is the same where any of its monitors is, so it counts once for each of them.
-fn disks_of(volume: &Volume) -> Vec<Disk> {
-    let disk = |name: String, read_only: Option<bool>| Disk { name, read_only: read_only == Some(true) };
+fn disk_of(volume: &Volume) -> Option<Disk> {
+    let disk = |name: String, read_only: Option<bool>| Disk { name, monitors: BTreeSet::new(), read_only: read_only == Some(true) };
     if let Some(source) = &volume.gce_persistent_disk {
-        return vec![disk(format!("gce {}", source.pd_name), source.read_only)];
+        return Some(disk(format!("gce {}", source.pd_name), source.read_only));
     }
     if let Some(source) = &volume.aws_elastic_block_store {
-        return vec![disk(format!("ebs {}", source.volume_id), None)];
+        return Some(disk(format!("ebs {}", source.volume_id), None));
     }
     if let Some(source) = &volume.iscsi {
-        return vec![disk(format!("iscsi {}", source.iqn), source.read_only)];
+        return Some(disk(format!("iscsi {}", source.iqn), source.read_only));
     }
-    let Some(source) = &volume.rbd else { return Vec::new() };
-    let image = format!("{} {}", source.pool.as_deref().unwrap_or("rbd"), source.image);
-    source.monitors.iter().map(|monitor| disk(format!("rbd {monitor} {image}"), source.read_only)).collect()
+    let source = volume.rbd.as_ref().filter(|source| !source.monitors.is_empty())?;
+    let name = format!("rbd {} {}", source.pool.as_deref().unwrap_or("rbd"), source.image);
+    Some(Disk { monitors: source.monitors.iter().cloned().collect(), ..disk(name, source.read_only) })
 }
 
 /// Whether another pod has what this one wants for itself. True of the snapshot that it was asked of.
@@ -137,5 +141,12 @@ mod tests {
         assert_eq!(told(&mut world, &rbd("writer", json!(["m2"]), false)), format!("0/1 nodes are available: 1 {CONFLICT}."));
         let ebs = |name: &str| with_volume(name, json!({"awsElasticBlockStore": {"volumeID": "vol-1"}}));
         assert!(helps(&ebs("p"), &Change::Pod { old: Some(ebs("q")), new: None }));
+    }
+
+    #[test]
+    fn image_with_many_monitors_is_kept_once() {
+        let monitors: Vec<String> = (0..1000).map(|n| format!("m{n}")).collect();
+        let user = with_volume("p", json!({"rbd": {"monitors": monitors, "image": "i"}}));
+        assert_eq!(Vec::from_iter(user.disks.iter().map(|disk| disk.monitors.len())), [1000]);
     }
 }
