@@ -23,6 +23,8 @@ const CLAIMS: ResourceName = ResourceName::new("resource.k8s.io", "resourceclaim
 
 /// Objects that are decoded at once.
 const CHUNK: usize = 64;
+/// A quota remembers each object that it has counted. In a namespace with more quotas than this, they count from scratch instead.
+const MAX_REMEMBERING: usize = 32;
 /// Each count walks the counted objects of the namespace, and may write the status.
 const NO_OFTENER_THAN: Duration = Duration::from_secs(1);
 
@@ -75,6 +77,9 @@ impl Reconciler for ResourceQuotaController {
         let mut object = record.value();
         let count = counted.entry(key.clone()).or_default();
         let used = count.update(&object, &key.namespace, view);
+        if view.records(&QUOTAS, Some(&*key.namespace)).nth(MAX_REMEMBERING).is_some() {
+            *count = Count::default();
+        }
         count.at = cx.now;
         let status = json!({"hard": resources::read(&object["spec"]["hard"]), "used": used});
         let same = ["hard", "used"].iter().all(|part| resources::read(&object["status"][part]) == resources::read(&status[part]));
@@ -193,5 +198,20 @@ mod tests {
         assert_eq!(memory.into_keys().collect::<Vec<_>>(), [Key::new("a", "q")]);
         let told = object["status"].to_string();
         assert!(ResourceQuotaController.reconcile(&Key::new("a", "q"), world(&told).view(), &context(), &mut BTreeMap::new()).is_empty());
+    }
+
+    #[test]
+    fn many_quotas_of_a_namespace_count_without_remembering_its_objects() {
+        let mut world = World::new().with(r#"{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"c","namespace":"a","uid":"c"}}"#);
+        for n in 0..=MAX_REMEMBERING {
+            let metadata = json!({"namespace": "a", "name": format!("q{n}")});
+            world.put(json!({"apiVersion": "v1", "kind": "ResourceQuota", "metadata": metadata, "spec": {"hard": {"count/configmaps": "9"}}}));
+        }
+        let key = Key::new("a", "q0");
+        let mut memory: BTreeMap<Key, Count> = BTreeMap::new();
+        let plan = ResourceQuotaController.reconcile(&key, world.view(), &context(), &mut memory);
+        let [Operation::Update { object, .. }] = &plan.operations[..] else { panic!("{plan:?}") };
+        assert_eq!(object["status"]["used"], json!({"count/configmaps": "1"}));
+        assert!(memory[&key].objects.is_empty());
     }
 }

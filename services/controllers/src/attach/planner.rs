@@ -26,6 +26,9 @@ const ATTACH_TIMEOUT: Duration = Duration::from_mins(2);
 const RECHECK_BLOCKED: Duration = Duration::from_mins(1);
 /// Another node's plan takes milliseconds to execute.
 const RECHECK_RESERVED: Duration = Duration::from_secs(1);
+/// Each waiting pod gets its own copy of a warning, so these bound the pods that it names and the bytes of its cause.
+const MAX_NAMED_PODS: usize = 10;
+const MAX_CAUSE_BYTES: usize = 1024;
 
 #[derive(Default)]
 pub struct NodeMemory {
@@ -196,6 +199,7 @@ impl<'a> Planner<'a> {
     }
 
     fn warn_of_failure(&mut self, demand: &Demand, cause: &str) {
+        let cause = &cause[..cause.floor_char_boundary(MAX_CAUSE_BYTES)];
         for pod in &demand.pods {
             self.warn(pod, format!("AttachVolume.Attach failed for volume {:?} : {cause}", demand.volume_name()));
         }
@@ -203,11 +207,14 @@ impl<'a> Planner<'a> {
 
     /// Names only pods of the same namespace: the event's readers may lack access to other namespaces.
     fn warn_of_multi_attach(&mut self, id: &VolumeId, demand: &Demand, holders: &[String]) {
-        let users: Vec<Arc<Pod>> = holders.iter().filter_map(|node| volume::demands(self.view, node).remove(id)).flat_map(|held| held.pods).collect();
+        let holders: BTreeSet<&String> = holders.iter().collect();
+        let users: Vec<Arc<Pod>> =
+            holders.into_iter().filter_map(|node| volume::demands(self.view, node).remove(id)).flat_map(|held| held.pods).collect();
         for pod in &demand.pods {
             let neighbours = users.iter().filter(|user| user.metadata.namespace == pod.metadata.namespace);
             let names: Vec<&str> = neighbours.map(|user| text(&user.metadata.name)).collect();
-            let cause = match (names.join(", ").as_str(), users.len() - names.len()) {
+            let listed: Vec<&str> = names.iter().copied().take(MAX_NAMED_PODS).chain((names.len() > MAX_NAMED_PODS).then_some("...")).collect();
+            let cause = match (listed.join(", ").as_str(), users.len() - names.len()) {
                 ("", 0) => "exclusively attached to one node and can't be attached to another".to_owned(),
                 ("", others) => format!("used by {others} pod(s) in different namespaces"),
                 (names, 0) => format!("used by pod(s) {names}"),

@@ -310,3 +310,17 @@ fn refused_node_status_blocks_detaching_but_not_attaching() {
         assert_eq!((plan.operations.len(), fixture.holders()), (2, vec!["a"]));
     }
 }
+
+#[test]
+fn pod_gets_one_short_warning_however_many_pods_and_volumes_share_the_claim() {
+    let mut fixture = Fixture::mounted();
+    for n in 10..30 {
+        fixture.add_pod(&format!("p{n}"), "a");
+    }
+    let volumes: Vec<Value> = (0..20).map(|n| json!({"name": format!("v{n}"), "persistentVolumeClaim": {"claimName": "data"}})).collect();
+    fixture.cluster.create(json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": "ns", "name": "second"},
+        "spec": {"nodeName": "b", "containers": [{"name": "c", "image": "i"}], "volumes": volumes}}));
+    let events = fixture.plan("b").events;
+    let [warning] = &events[..] else { panic!("{events:?}") };
+    assert!(warning.message.ends_with(", ...") && warning.message.matches(", ").count() == 10, "{warning:?}");
+}

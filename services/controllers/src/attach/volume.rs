@@ -71,7 +71,11 @@ pub fn demands(view: &View, node: &str) -> BTreeMap<VolumeId, Demand> {
     for pod in view.pod_records_on_node(node).filter_map(|record| claim_user(record)) {
         for volume in volumes(&pod).iter().filter_map(|source| bound_volume(view, &pod, source)) {
             if let Some(id) = VolumeId::of(&volume).filter(|id| requires_attach(view, &id.driver)) {
-                demands.entry(id).or_insert(Demand { volume, pods: Vec::new() }).pods.push(pod.clone());
+                let pods = &mut demands.entry(id).or_insert(Demand { volume, pods: Vec::new() }).pods;
+                // Several volumes of a pod may name one claim.
+                if pods.last().is_none_or(|last| !Arc::ptr_eq(last, &pod)) {
+                    pods.push(pod.clone());
+                }
             }
         }
     }

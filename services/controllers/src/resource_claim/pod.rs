@@ -32,8 +32,8 @@ pub(super) fn reconcile(key: &Key, view: &View, cx: &Context<'_>) -> Plan {
         let resolved = references::resolve(&pod, entry);
         let claim = resolved.name().and_then(|name| view.get::<ResourceClaim>(&key.namespace, name));
         match (resolved, claim) {
-            (Resolved::Named(_), Some(claim)) => reserve(&pod, &claim, cx, &mut plan),
-            (Resolved::Generated(_), Some(claim)) if references::is_owned_by(&claim, &pod) => reserve(&pod, &claim, cx, &mut plan),
+            (Resolved::Named(_), Some(claim)) => reserve(&pod, &claim, view, cx, &mut plan),
+            (Resolved::Generated(_), Some(claim)) if references::is_owned_by(&claim, &pod) => reserve(&pod, &claim, view, cx, &mut plan),
             (Resolved::Generated(_) | Resolved::Pending, _) => {
                 let name = find_generated(&pod, entry, view).or_else(|| generate(&pod, entry, view, &mut plan));
                 statuses.extend(name.map(|name| json!({"name": entry.name, "resourceClaimName": name})));
@@ -53,20 +53,23 @@ pub(super) fn reconcile(key: &Key, view: &View, cx: &Context<'_>) -> Plan {
 }
 
 /// Reserves an allocated claim for a bound pod. The kubelet does not start the pod before that.
-fn reserve(pod: &Pod, claim: &ResourceClaim, cx: &Context<'_>, plan: &mut Plan) {
+fn reserve(pod: &Pod, claim: &ResourceClaim, view: &View, cx: &Context<'_>, plan: &mut Plan) {
     if state::node(pod).is_empty() || references::is_reserved_for(claim, pod) {
         return;
     }
     if references::allocation(claim).is_none() || !references::can_be_reserved(claim) {
         return plan.requeue_no_later_than(cx.now.plus(RECHECK));
     }
+    // Two entries may name the same claim.
+    let name = text(&claim.metadata.name);
+    let is_planned =
+        plan.operations.iter().any(|operation| matches!(operation, Operation::Update { object, .. } if object["metadata"]["name"] == name));
+    if is_planned || !plan.has_room(view.budget) {
+        return;
+    }
     let mut status = claim.status.clone().unwrap_or_default();
     status.reserved_for.get_or_insert_default().push(references::consumer(pod));
-    let operation = Operation::status(claim, &status);
-    // Two entries may name the same claim.
-    if !plan.operations.contains(&operation) {
-        plan.operations.push(operation);
-    }
+    plan.operations.push(Operation::status(claim, &status));
 }
 
 /// A claim that an earlier plan created before it failed to update the pod.
