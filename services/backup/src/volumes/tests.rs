@@ -261,4 +261,5 @@ async fn only_a_deleted_pod_of_a_waiting_claim_on_a_lost_node_is_stranded() {
     let silent = json!({"metadata": {"name": "a"}, "status": {"conditions": [{"type": "Ready", "status": "Unknown"}]}});
     cluster.group.put("core/nodes/a", &silent).await;
     assert_eq!(Vec::from_iter(plan().stranded.iter().map(|pod| pod["metadata"]["name"].clone())), ["stuck"]);
+    assert!(plan().stranded[0]["spec"]["volumes"].is_null(), "a claim keeps no copy of the whole pod");
 }

@@ -15,7 +15,7 @@ const PODS_PREFIX: &str = "/registry/core/pods/";
 /// An unbound claim whose data source is a copy.
 pub struct Waiting {
     claim: Value,
-    /// The pods of the claim that it has replaced, while their nodes have not confirmed their deletion.
+    /// The pods of the claim that it has replaced, while their nodes have not confirmed their deletion. Each is an [`outline`].
     terminating: Vec<Value>,
 }
 
@@ -26,7 +26,7 @@ pub fn all(state: &Snapshot) -> Vec<Waiting> {
     for claims in claims.chunk_by(|one, other| one.namespace() == other.namespace()) {
         let mut pods = mentioning(state, &format!("{PODS_PREFIX}{}/", claims[0].namespace()), "deletionTimestamp");
         pods.retain(|pod| pod.is_being_deleted() && pod["spec"]["nodeName"].is_string() && pod["metadata"]["deletionGracePeriodSeconds"] != 0);
-        let of = |claim: &Value| pods.iter().filter(|pod| mounts(pod, claim.name())).cloned().collect();
+        let of = |claim: &Value| pods.iter().filter(|pod| mounts(pod, claim.name())).map(outline).collect();
         waiting.extend(claims.iter().map(|claim| Waiting { claim: claim.clone(), terminating: of(claim) }));
     }
     waiting
@@ -59,6 +59,11 @@ impl Waiting {
         let error = protocol::restores(&metadata).remove(node_disk::volume_name(self.claim.uid()).as_str())??;
         Some(format!("node {node} failed to restore its copy, and tries again: {error}"))
     }
+}
+
+/// The identity and the node of a pod. One large pod may mount thousands of waiting claims, and each keeps a copy.
+fn outline(pod: &Value) -> Value {
+    json!({"metadata": {"namespace": pod.namespace(), "name": pod.name(), "uid": pod.uid()}, "spec": {"nodeName": node_of(pod)}})
 }
 
 fn node_of(pod: &Value) -> &str {
