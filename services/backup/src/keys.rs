@@ -13,8 +13,6 @@ pub const FOUNDED: &str = "/wheelhouse/founded";
 pub(crate) const RESTORED: &str = "/wheelhouse/restored";
 /// How the last upgrade or rollback ended.
 pub const UPGRADED: &str = "/wheelhouse/upgraded";
-/// The prefix of the hosts' records that the cluster ran away.
-pub const RUNAWAYS: &str = "/wheelhouse/runaways/";
 
 const WATCH_RETRY: std::time::Duration = std::time::Duration::from_millis(500);
 

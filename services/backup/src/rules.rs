@@ -42,7 +42,7 @@ pub struct InPlace {
 /// Keys that a load neither writes nor deletes.
 pub fn is_untouched(key: &[u8]) -> bool {
     [keys::FROZEN, keys::FOUNDED, keys::RESTORED, keys::UPGRADED].iter().any(|own| key == own.as_bytes())
-        || ["/registry/writes/", keys::RUNAWAYS].iter().any(|prefix| key.starts_with(prefix.as_bytes()))
+        || ["/registry/writes/", wheelhouse_store::STRIKES].iter().any(|prefix| key.starts_with(prefix.as_bytes()))
 }
 
 /// Applying the records and calling this again gives the same records, so the next leader can continue a half-done restore.

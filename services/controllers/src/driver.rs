@@ -11,9 +11,11 @@ mod room;
 
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::FutureExt;
 use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::sync::{Notify, watch};
@@ -274,7 +276,7 @@ impl Driver {
                 let premise = own_kind.map(|trigger| Premise::new(views.clone(), trigger.resource.clone(), &key, &view));
                 let work = Work { key, rest: rest(&plan), plan, premise, charge };
                 let cpu = cpu.filter(|_| !work.plan.operations.is_empty());
-                let work = execute(hands.clone(), work, self.reconciler.dependency());
+                let work = execute_or_fail(hands.clone(), work, self.reconciler.dependency());
                 match cpu {
                     Some(cpu) => {
                         let work = Box::pin(work);
@@ -403,6 +405,17 @@ impl Done {
     fn of(key: Key, plan: &Plan, rest: Duration) -> Self {
         Self { key, revision: 0, result: Ok(()), outcomes: EffectOutcomes::new(), requeue_at: plan.requeue_at, rest, is_cut: plan.is_cut }
     }
+}
+
+/// A panic in a request or an effect fails only this key.
+async fn execute_or_fail(hands: Arc<Hands>, work: Work, depends: Dependency) -> Done {
+    let key = work.key.clone();
+    AssertUnwindSafe(execute(hands, work, depends)).catch_unwind().await.unwrap_or_else(|panic| {
+        let message = watchdog::panic_message(&*panic).to_owned();
+        warn!(%key, panic = message, "a plan panicked; retrying");
+        let result = Err(Failure { code: 500, reason: "InternalError".into(), message, resource: ANY });
+        Done { result, ..Done::of(key, &Plan::default(), Duration::ZERO) }
+    })
 }
 
 async fn execute(hands: Arc<Hands>, work: Work, depends: Dependency) -> Done {

@@ -54,7 +54,7 @@ const RETRY: Duration = Duration::from_millis(200);
 const RETRY_AT_MOST: Duration = Duration::from_secs(10);
 
 /// Before controllers that have panicked start again.
-const AFTER_PANIC: Duration = Duration::from_secs(1);
+const AFTER_PANIC: Backoff = Backoff { first: Duration::from_secs(1), max: Duration::from_secs(30) };
 
 /// Delay before a new leader of an existing cluster checks the bootstrap objects and writes its Leases: a minimum and a spread. That takes about
 /// 70 requests per cluster, which must not compete with the elections after a host failed.
@@ -182,6 +182,7 @@ impl LeaderContext {
     /// Runs [`control`](Self::control), except while the cluster waits for memory or has run away. Starts it again after a panic.
     async fn control_when_allowed(&self, held: bool, minor: Minor) {
         let (cluster, store) = (&self.replica.id.cluster, &self.replica.store);
+        let mut pause = AFTER_PANIC.first;
         let mut waiting = self.replica.memory.waiting.subscribe();
         let changed = |strike: Option<&Strike>| {
             match strike {
@@ -206,9 +207,10 @@ impl LeaderContext {
             if !self.is_system() && !panic.is::<Reported>() {
                 let subject = Subject { controller: "a controller or the scheduler", ..Subject::default() };
                 let failure = Failure::Panicked(panic_message(&*panic).to_owned());
-                self.host.runaways.add(cluster, Strike::of_controller(store, &subject, &failure));
+                self.host.runaways.add(cluster, Some(&self.replica), &subject, &failure);
             }
-            tokio::time::sleep(AFTER_PANIC).await;
+            tokio::time::sleep(pause).await;
+            pause = AFTER_PANIC.after(pause);
         }
     }
 

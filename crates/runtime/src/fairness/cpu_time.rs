@@ -21,6 +21,7 @@ use std::time::Duration;
 use rustix::time::{ClockId, clock_gettime};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
+use wheelhouse_base::ClusterId;
 use wheelhouse_heap::{Account, Charged};
 
 use super::headroom::RecentWork;
@@ -71,6 +72,7 @@ struct Ledger {
 /// What the budgets of one cluster share, so that its quiet work does not hold back its own lanes.
 #[derive(Default)]
 struct Cluster {
+    id: OnceLock<ClusterId>,
     /// What it has used on the shared runtime, where it counts as the busy clusters' neighbour.
     as_neighbour: RecentWork,
     /// Until then one of its budgets is in a lane, and the cluster is not a neighbour.
@@ -121,9 +123,15 @@ impl CpuBudget {
         Duration::from_nanos(self.0.used.load(Ordering::Relaxed))
     }
 
-    /// Whether both budgets belong to the same replica.
-    pub fn has_same_owner(&self, other: &Self) -> bool {
-        Arc::ptr_eq(&self.0.cluster, &other.0.cluster)
+    /// Names the cluster for the [watchdog](crate::watchdog), which ignores a budget without an owner.
+    #[must_use]
+    pub fn owned_by(self, cluster: ClusterId) -> Self {
+        self.0.cluster.id.get_or_init(|| cluster);
+        self
+    }
+
+    pub(crate) fn owner(&self) -> Option<&ClusterId> {
+        self.0.cluster.id.get()
     }
 
     pub(crate) fn lanes(&self) -> &Arc<Lanes> {

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use rustix::process::Pid;
-use wheelhouse_base::Revision;
+use wheelhouse_base::{ClusterId, Revision};
 
 use crate::cpu_time::{self, CpuBudget};
 
@@ -52,8 +52,7 @@ pub struct Reported(pub String);
 
 /// A call that has run away.
 pub struct Runaway {
-    /// Identifies the replica.
-    pub budget: CpuBudget,
+    pub cluster: ClusterId,
     pub subject: Subject,
     pub failure: Failure,
 }
@@ -93,21 +92,25 @@ impl Watchdog {
         let mut found = std::mem::take(&mut *self.panics.lock());
         self.calls.lock().retain_mut(|call| {
             let Some(failure) = call.failure(patience) else { return true };
-            found.push(Runaway { budget: call.budget.clone(), subject: call.subject.clone(), failure });
+            found.extend(call.runaway(failure));
             false
         });
         found
     }
 
-    fn record_panic(&self, budget: CpuBudget, subject: Subject, message: String) {
+    fn record_panic(&self, runaway: Runaway) {
         let mut panics = self.panics.lock();
-        if panics.iter().filter(|earlier| earlier.budget.has_same_owner(&budget)).count() < MAX_PANICS_PER_CLUSTER {
-            panics.push(Runaway { budget, subject, failure: Failure::Panicked(message) });
+        if panics.iter().filter(|earlier| earlier.cluster == runaway.cluster).count() < MAX_PANICS_PER_CLUSTER {
+            panics.push(runaway);
         }
     }
 }
 
 impl Call {
+    fn runaway(&self, failure: Failure) -> Option<Runaway> {
+        Some(Runaway { cluster: self.budget.owner()?.clone(), subject: self.subject.clone(), failure })
+    }
+
     fn failure(&mut self, patience: Duration) -> Option<Failure> {
         if self.is_halted.load(Ordering::Relaxed) {
             return Some(Failure::Halted(self.room));
@@ -124,15 +127,17 @@ impl Call {
 /// The system cluster has no budget, so it is never halted or reported.
 pub fn watch<T>(subject: impl FnOnce() -> Subject, work: impl FnOnce() -> T) -> Result<T, Reported> {
     let work = || catch_unwind(AssertUnwindSafe(work)).map_err(|panic| Reported(panic_message(&*panic).to_owned()));
-    let Some(budget) = cpu_time::current() else { return work() };
+    let Some(budget) = cpu_time::current().filter(|budget| budget.owner().is_some()) else { return work() };
     let (watchdog, (thread, is_halted)) = (&budget.lanes().watchdog, THREAD.with(Clone::clone));
     let room = watchdog.room.load(Ordering::Relaxed);
     let call = Call { budget: budget.clone(), subject: subject(), thread, room, is_halted: Arc::clone(&is_halted), first_seen: None };
     watchdog.calls.lock().push(call);
     let result = wheelhouse_heap::halt_beyond(room, is_halted, work);
     let call = watchdog.calls.lock().extract_if(.., |call| call.thread == thread).next();
-    if let (Err(Reported(message)), Some(call)) = (&result, call) {
-        watchdog.record_panic(call.budget, call.subject, message.clone());
+    if let Err(Reported(message)) = &result
+        && let Some(runaway) = call.and_then(|call| call.runaway(Failure::Panicked(message.clone())))
+    {
+        watchdog.record_panic(runaway);
     }
     result
 }
@@ -159,7 +164,7 @@ mod tests {
 
     fn budgets() -> (Arc<Lanes>, [CpuBudget; 2]) {
         let lanes = Arc::new(Lanes::beside_current_runtime());
-        (Arc::clone(&lanes), [(); 2].map(|()| CpuBudget::new(Arc::clone(&lanes), u64::MAX)))
+        (Arc::clone(&lanes), ["c-aaaaaaaaaa", "c-bbbbbbbbbb"].map(|id| CpuBudget::new(Arc::clone(&lanes), u64::MAX).owned_by(id.parse().unwrap())))
     }
 
     fn named(name: &'static str) -> impl FnOnce() -> Subject {
@@ -190,8 +195,8 @@ mod tests {
 
         let runaways = lanes.watchdog.runaways(Duration::ZERO);
         assert_eq!(runaways.len(), MAX_PANICS_PER_CLUSTER);
-        let Runaway { budget: owner, subject, failure } = &runaways[0];
-        assert!(owner.has_same_owner(&budget) && !owner.has_same_owner(&neighbour));
+        let Runaway { cluster, subject, failure } = &runaways[0];
+        assert_eq!(Some(cluster), budget.owner());
         assert_eq!((&*subject.name, failure), ("web", &Failure::Panicked("expected by this test".to_owned())));
         assert!(lanes.watchdog.runaways(Duration::ZERO).is_empty());
     }

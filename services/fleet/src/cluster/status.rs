@@ -58,7 +58,7 @@ pub(super) fn report(subject: &Subject<'_>, decision: &Decision, cx: &Context<'_
     let heard = subject.replicas.iter().filter(|r| subject.is_heard(&r.spec.host) && !subject.is_suspended());
     let giving_way = heard.filter_map(|r| conditions::find(&r.status.as_ref()?.conditions, WITHIN_LIMITS)).map(|c| c.message.as_str()).next();
     let within_limits = limits::within_limits(&status.usage, giving_way.or(low_memory.then_some(limits::NO_GROWTH)));
-    let hold = super::hold::reading(&subject.cluster, leader.map(|leader| &**leader));
+    let hold = super::hold::reading(&subject.cluster, leader.map(|leader| &**leader)).filter(|_| !subject.is_suspended());
     conditions.retain(|condition| condition.type_ != conditions::CONTROLLERS_HELD || hold.is_some());
     conditions.retain(|condition| condition.type_ != WITHIN_LIMITS || within_limits.is_some());
     conditions.retain(|condition| condition.type_ != ARCHIVED || subject.has_archive());

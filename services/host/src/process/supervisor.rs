@@ -2,6 +2,7 @@
 //!
 //! A cluster that runs away may occupy every worker of the API's runtime, so the memory guard and the watch for runaways have their own.
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -33,17 +34,22 @@ pub(super) fn start(host: Arc<Host>, drain: Duration) -> std::io::Result<Supervi
     let supervising = async move {
         tokio::select! {
             biased;
-            () = memory::guard::run(Arc::clone(&host), stopped) => return,
-            () = watch::store_strikes(Arc::clone(&host)) => return,
-            () = watch::until_restart(&host) => {}
+            () = memory::guard::run(Arc::clone(&host), stopped) => {}
+            () = watch::store_strikes(Arc::clone(&host)) => {}
+            () = watch::until_restart(&host) => {
+                tracing::error!("a controller does not return; exiting so that a restart frees its thread and its memory");
+                super::drain(&host, drain).await;
+            }
         }
-        tracing::error!("a controller does not return; exiting so that a restart frees its thread and its memory");
-        // Its strike is recorded already.
         host.runaways.suspect(None);
-        super::drain(&host, drain).await;
-        // Stopping in order would wait for that thread.
-        std::process::exit(1)
+        host.runaways.has_lost_thread()
     };
-    let thread = std::thread::Builder::new().name("supervisor".to_owned()).spawn(move || runtime.block_on(supervising))?;
+    let run = move || {
+        // The runtime's shutdown would wait for a lost thread. And after a panic here, nothing would guard the memory.
+        if catch_unwind(AssertUnwindSafe(|| runtime.block_on(supervising))).unwrap_or(true) {
+            std::process::exit(1);
+        }
+    };
+    let thread = std::thread::Builder::new().name("supervisor".to_owned()).spawn(run)?;
     Ok(Supervisor { stop, thread: Some(thread) })
 }

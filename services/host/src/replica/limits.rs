@@ -60,7 +60,7 @@ struct CpuWindow {
 impl Meters {
     pub fn new(cluster: &ClusterId, lanes: &Arc<Lanes>) -> Self {
         Self {
-            cpu: (!cluster.is_system()).then(|| CpuBudget::new(Arc::clone(lanes), Limit::Cpu.default_value())),
+            cpu: (!cluster.is_system()).then(|| CpuBudget::new(Arc::clone(lanes), Limit::Cpu.default_value()).owned_by(cluster.clone())),
             handshakes: Arc::new(Handshakes::new(as_usize(Limit::Handshakes.default_value()))),
             connection_cpu: Arc::default(),
             nodes: AtomicU64::new(0),

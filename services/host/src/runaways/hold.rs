@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
-use wheelhouse_backup::keys::RUNAWAYS;
 use wheelhouse_base::{Clock, Revision, SystemClock};
 use wheelhouse_mvcc::{Command, KeyRange, Txn};
 use wheelhouse_objects::resource::ROOT;
-use wheelhouse_store::Store;
+use wheelhouse_store::{STRIKES, Store};
 
 use super::strike::{self, Strike};
 
@@ -25,7 +24,8 @@ pub(crate) async fn until_released(store: &dyn Store, changed: impl Fn(Option<&S
         };
         let Some(last) = strike::holding(strikes.clone()) else { return revision };
         changed(Some(&last));
-        until_mended(store, &last).await;
+        let least = if last.object.is_none() { MIN_HOLD_WITHOUT_OBJECT.saturating_sub(SystemClock.now().since(last.at)) } else { Duration::ZERO };
+        tokio::join!(until_mended(store, &last), tokio::time::sleep(least));
         // The last strike stays, so that a change which mends nothing costs one more host and not two.
         let txn = strikes.iter().filter(|strike| **strike != last).fold(Txn::default(), |txn, strike| txn.delete(strike.key()));
         match store.commit(Command::Txn { txn, fence: None }).await {
@@ -38,7 +38,7 @@ pub(crate) async fn until_released(store: &dyn Store, changed: impl Fn(Option<&S
 /// Returns when strikes after `revision` hold the cluster. A single one leaves its controllers running.
 pub(crate) async fn until_held(store: &dyn Store, mut revision: Revision) {
     loop {
-        let change = async { store.watch(KeyRange::prefix(RUNAWAYS), revision)?.next().await };
+        let change = async { store.watch(KeyRange::prefix(STRIKES), revision)?.next().await };
         if change.await.is_err() {
             tokio::time::sleep(RETRY).await;
         }
@@ -51,9 +51,6 @@ pub(crate) async fn until_held(store: &dyn Store, mut revision: Revision) {
 }
 
 async fn until_mended(store: &dyn Store, strike: &Strike) {
-    if strike.object.is_none() {
-        tokio::time::sleep(MIN_HOLD_WITHOUT_OBJECT.saturating_sub(SystemClock.now().since(strike.at))).await;
-    }
     let range = strike.object.clone().map_or_else(|| KeyRange::prefix(ROOT), KeyRange::key);
     let mut seen = strike.revision;
     loop {
@@ -65,9 +62,10 @@ async fn until_mended(store: &dyn Store, strike: &Strike) {
                 seen = changes.revision;
             }
         }
-        // The history is compacted, as after a restore. Any change of the object counts then.
+        // The history is compacted, as after a restore. Any change that it may have had counts then.
         let state = store.snapshot();
-        if strike.object.as_ref().is_some_and(|key| state.entry(key.as_bytes()).is_none_or(|entry| entry.mod_revision() > seen)) {
+        let has_changed = |key: &String| state.entry(key.as_bytes()).is_none_or(|entry| entry.mod_revision() > seen);
+        if strike.object.as_ref().map_or(state.compacted() > seen, has_changed) {
             return;
         }
         seen = state.revision();
@@ -104,7 +102,7 @@ mod tests {
         let prefixes: Arc<[String]> = ["/registry/core/pods/".to_owned(), "/registry/apps/statefulsets/".to_owned()].into();
         let revision = Some(store.applied_revision());
         let subject = Subject { controller: "statefulset-controller", prefixes, namespace: "shop".into(), name: "db".into(), revision };
-        let strike = Strike::of_controller(&store, &subject, &Failure::Halted(200 << 20));
+        let strike = Strike::of_controller(Some(store.snapshot()), &subject, &Failure::Halted(200 << 20));
         (store, strike)
     }
 
@@ -173,7 +171,7 @@ mod tests {
     async fn without_an_object_any_change_but_a_lease_lifts_the_hold() {
         const LEASE: &str = "/registry/coordination.k8s.io/leases/kube-node-lease/db";
         let (store, _) = poisoned().await;
-        let strike = Strike::now(&store, "it grew".to_owned());
+        let strike = Strike::now(store.applied_revision(), "it grew".to_owned());
         add(&store, &strike, 0).await;
         add(&store, &strike, 1).await;
         for time in 0..2 {

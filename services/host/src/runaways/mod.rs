@@ -17,6 +17,8 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use wheelhouse_base::{Clock, ClusterId, SystemClock};
+use wheelhouse_runtime::watchdog::{Failure, Subject};
+use wheelhouse_store::Store;
 
 use self::strike::Strike;
 use crate::directory::Directory;
@@ -31,12 +33,16 @@ const STORE_TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) struct Runaways {
     directory: Directory,
     records: Mutex<Records>,
+    /// Held while the file is written, so that readers of `records` do not wait for the disk.
+    saving: Mutex<()>,
 }
 
 #[derive(Default)]
 struct Records {
     pending: Vec<(ClusterId, Strike)>,
     suspect: Option<(ClusterId, Strike)>,
+    /// The clusters whose controllers have taken a thread for good. The end of this process is on their record already.
+    stuck: Vec<ClusterId>,
 }
 
 impl Runaways {
@@ -49,22 +55,40 @@ impl Runaways {
         for (cluster, strike) in &pending {
             tracing::error!(%cluster, cause = strike.cause, "the previous process ended while a cluster ran away");
         }
-        Self { directory, records: Mutex::new(Records { pending, suspect: None }) }
+        Self { directory, records: Mutex::new(Records { pending, ..Records::default() }), saving: Mutex::default() }
     }
 
     /// Names the replica whose memory runs away now, if there is one.
     pub fn suspect(&self, replica: Option<&Replica>) {
+        let replica = replica.filter(|replica| !self.records.lock().stuck.contains(&replica.id.cluster));
         let cluster = replica.map(|replica| &replica.id.cluster);
         if self.records.lock().suspect.as_ref().map(|(cluster, _)| cluster) != cluster {
             let cause = |replica: &Replica| format!("the cluster's memory grew to {}, and its host ended", replica.memory.measure());
-            self.change(|records| records.suspect = cluster.cloned().zip(replica.map(|replica| Strike::now(&replica.store, cause(replica)))));
+            self.change(|records| {
+                records.suspect = cluster.cloned().zip(replica.map(|replica| Strike::now(replica.store.applied_revision(), cause(replica))))
+            });
         }
     }
 
-    /// Records a strike, until its cluster's store has it.
-    pub fn add(&self, cluster: &ClusterId, strike: Strike) {
+    /// Records a strike, until its cluster's store has it. `replica` is `None` if it has stopped meanwhile.
+    pub fn add(&self, cluster: &ClusterId, replica: Option<&Replica>, subject: &Subject, failure: &Failure) {
+        let strike = Strike::of_controller(replica.and_then(|replica| replica.store.snapshot_if_loaded()), subject, failure);
         tracing::error!(%cluster, cause = strike.cause, "a cluster's controller ran away");
-        self.change(|records| records.pending.push((cluster.clone(), strike)));
+        self.change(|records| {
+            if !matches!(failure, Failure::Panicked(_)) {
+                records.stuck.push(cluster.clone());
+                records.suspect.take_if(|(suspect, _)| suspect == cluster);
+            }
+            // Two hold it.
+            if records.pending.iter().filter(|(other, _)| other == cluster).count() < 2 {
+                records.pending.push((cluster.clone(), strike));
+            }
+        });
+    }
+
+    /// Whether a controller has taken a thread that only a restart gets back.
+    pub fn has_lost_thread(&self) -> bool {
+        !self.records.lock().stuck.is_empty()
     }
 
     /// Waits for this host's strikes against the cluster to reach its store, unless that takes long, as on a full disk.
@@ -88,9 +112,11 @@ impl Runaways {
     }
 
     fn change(&self, change: impl FnOnce(&mut Records)) {
-        let mut records = self.records.lock();
+        let (_saving, mut records) = (self.saving.lock(), self.records.lock());
         change(&mut records);
-        if let Err(error) = self.directory.write_json(FILE, &records.pending.iter().chain(&records.suspect).collect::<Vec<_>>()) {
+        let all: Vec<(ClusterId, Strike)> = records.pending.iter().chain(&records.suspect).cloned().collect();
+        drop(records);
+        if let Err(error) = self.directory.write_json(FILE, &all) {
             tracing::warn!(%error, "failed to record which clusters ran away");
         }
     }

@@ -4,13 +4,12 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use wheelhouse_backup::keys::RUNAWAYS;
 use wheelhouse_base::{Clock, Revision, SystemClock, Timestamp};
 use wheelhouse_mvcc::{Event, EventKind, KeyRange, KeyValue, Snapshot};
 use wheelhouse_objects::stored;
 use wheelhouse_runtime::telemetry;
 use wheelhouse_runtime::watchdog::{Failure, Subject};
-use wheelhouse_store::Store;
+use wheelhouse_store::STRIKES;
 
 /// Two strikes hold a cluster if they are at most this far apart.
 pub(super) const WINDOW: Duration = Duration::from_secs(24 * 3600);
@@ -37,27 +36,29 @@ pub(crate) struct Strike {
 
 impl Strike {
     /// Without an object.
-    pub fn now(store: &dyn Store, cause: String) -> Self {
-        Self { at: SystemClock.now(), build: telemetry::version().to_owned(), cause, object: None, revision: store.applied_revision() }
+    pub fn now(revision: Revision, cause: String) -> Self {
+        Self { at: SystemClock.now(), build: telemetry::version().to_owned(), cause, object: None, revision }
     }
 
-    pub fn of_controller(store: &dyn Store, subject: &Subject, failure: &Failure) -> Self {
+    /// `state` is `None` if the replica has stopped. The object's kind is then taken to be the likeliest one.
+    pub fn of_controller(state: Option<Snapshot>, subject: &Subject, failure: &Failure) -> Self {
         let Subject { controller, prefixes, namespace, name, revision } = subject;
-        let (state, name) = (store.snapshot(), if namespace.is_empty() { name.to_string() } else { format!("{namespace}/{name}") });
-        let state = revision.and_then(|revision| state.at(revision).ok()).unwrap_or(state);
-        let prefix = prefixes.iter().find(|prefix| state.entry(format!("{prefix}{name}").as_bytes()).is_some());
+        let name = if namespace.is_empty() { name.to_string() } else { format!("{namespace}/{name}") };
+        let state = state.map(|state| revision.and_then(|revision| state.at(revision).ok()).unwrap_or(state));
+        let prefix = prefixes.iter().find(|prefix| state.as_ref().is_none_or(|state| state.entry(format!("{prefix}{name}").as_bytes()).is_some()));
         let on = prefix.and_then(|prefix| prefix.rsplit('/').nth(1)).map(|plural| format!(" on {plural} {name}")).unwrap_or_default();
         let cause = match failure {
             Failure::Panicked(message) => format!("{controller} panicked{on} ({})", message.chars().take(MAX_MESSAGE_CHARS).collect::<String>()),
             Failure::Halted(bytes) => format!("{controller} took more than {} MiB of memory{on}", bytes >> 20),
             Failure::Looping(time) => format!("{controller} computed for more than {} s{on}", time.as_secs()),
         };
-        Self { object: prefix.map(|prefix| format!("{prefix}{name}")), revision: state.revision(), ..Self::now(store, cause) }
+        let revision = state.map(|state| state.revision()).or(*revision).unwrap_or_default();
+        Self { object: prefix.map(|prefix| format!("{prefix}{name}")), ..Self::now(revision, cause) }
     }
 
     /// Its key in the cluster's store.
     pub fn key(&self) -> String {
-        format!("{RUNAWAYS}{}", self.at.as_micros())
+        format!("{STRIKES}{}", self.at.as_micros())
     }
 
     /// For the condition of the cluster that it holds.
@@ -76,7 +77,7 @@ impl Strike {
 
 /// The strikes in a cluster's store.
 pub(crate) fn stored(state: &Snapshot) -> Vec<Strike> {
-    state.records(&KeyRange::prefix(RUNAWAYS)).filter_map(|record| serde_json::from_slice(&record.value).ok()).collect()
+    state.records(&KeyRange::prefix(STRIKES)).filter_map(|record| serde_json::from_slice(&record.value).ok()).collect()
 }
 
 /// The newest strike, if the strikes hold the cluster.

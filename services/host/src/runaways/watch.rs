@@ -6,10 +6,9 @@ use std::time::{Duration, Instant};
 use wheelhouse_backup::keys;
 use wheelhouse_mvcc::{Command, Txn};
 use wheelhouse_runtime::ticks::tick;
-use wheelhouse_runtime::watchdog::{Failure, Runaway};
+use wheelhouse_runtime::watchdog::Runaway;
 use wheelhouse_store::Store;
 
-use super::strike::Strike;
 use crate::host::Host;
 
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -19,6 +18,9 @@ const PATIENCE: Duration = Duration::from_secs(30);
 
 /// A host restarts once all its peers have been up for so long, because the same cluster may just have restarted one of them.
 const PEERS_UP: Duration = Duration::from_secs(10);
+
+/// Added for each host with a lower name. Two clusters may get the same manifest at once, and their leaders' hosts must not restart together.
+const STAGGER: Duration = Duration::from_secs(5);
 
 /// It does not wait longer for a peer that is down.
 const MAX_RESTART_DELAY: Duration = Duration::from_secs(10 * 60);
@@ -30,20 +32,16 @@ pub(crate) async fn until_restart(host: &Host) {
     loop {
         tick(INTERVAL).await;
         let now = Instant::now();
-        for Runaway { budget, subject, failure } in host.lanes.watchdog.runaways(PATIENCE) {
-            if !matches!(failure, Failure::Panicked(_)) {
-                lost.get_or_insert((now, now));
-            }
-            let owner = host.running().into_values().find(|replica| replica.meters.cpu.as_ref().is_some_and(|own| own.has_same_owner(&budget)));
-            if let Some(replica) = owner {
-                host.runaways.add(&replica.id.cluster, Strike::of_controller(&replica.store, &subject, &failure));
-            }
+        for Runaway { cluster, subject, failure } in host.lanes.watchdog.runaways(PATIENCE) {
+            host.runaways.add(&cluster, host.replicas_of(&cluster).first().map(Arc::as_ref), &subject, &failure);
         }
-        if let Some((since, peers_up)) = &mut lost {
+        if host.runaways.has_lost_thread() {
+            let (since, peers_up) = lost.get_or_insert((now, now));
+            let place = host.routes.hosts().iter().filter(|other| other.name < host.file.name).count();
             if !host.groups.reaches_all_peers() {
                 *peers_up = now;
             }
-            if now >= *peers_up + PEERS_UP || now >= *since + MAX_RESTART_DELAY {
+            if now >= *peers_up + PEERS_UP + STAGGER.mul_f64(place as f64) || now >= *since + MAX_RESTART_DELAY {
                 return;
             }
         }

@@ -37,6 +37,10 @@ use tokio::sync::watch;
 use wheelhouse_base::{ReplicaId, Revision, Term};
 use wheelhouse_mvcc::{Command, KeyRange, Outcome, Snapshot};
 
+/// The key prefix of the hosts' records that a cluster ran away. No quota refuses them, or a full cluster could never be held.
+/// With three segments, a watch on it is not woken by other keys.
+pub const STRIKES: &str = "/wheelhouse/runaways/strikes/";
+
 /// Who leads, as this replica knows it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub struct Leadership {

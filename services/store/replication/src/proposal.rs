@@ -7,8 +7,8 @@ use std::fmt;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use wheelhouse_mvcc::Command;
 use wheelhouse_mvcc::codec::{decode_command, encode_command};
+use wheelhouse_mvcc::{Command, Op, Txn};
 use wheelhouse_rocks::Sealer;
 use wheelhouse_rocks::codec::{Reader, Writer};
 
@@ -39,12 +39,15 @@ pub enum ProposalError {
 }
 
 impl Proposal {
-    pub fn seal(sealer: &Sealer, commands: Vec<Command>) -> Self {
+    pub fn seal(sealer: &Sealer, mut commands: Vec<Command>) -> Self {
         let mut w = Writer::with_capacity(commands.iter().map(encoded_size).sum());
         w.u8(VERSION);
         w.u64(commands.len() as u64);
         let mut body = Vec::new();
-        for command in &commands {
+        for command in &mut commands {
+            if let Command::Txn { txn, .. } = command {
+                copy_records(txn);
+            }
             body.clear();
             encode_command(command, &mut body);
             w.bytes(&body);
@@ -90,6 +93,17 @@ impl Proposal {
         let commands = (0..r.count()?).map(|_| Ok(decode_command(&r.bytes()?)?)).collect::<Result<Vec<_>, ProposalError>>()?;
         r.finish()?;
         Ok(commands.into())
+    }
+}
+
+/// The store keeps these bytes. A copy is charged to its own memory account, as on a follower, and not to the writer's.
+fn copy_records(txn: &mut Txn) {
+    for op in txn.success.iter_mut().chain(&mut txn.failure) {
+        match op {
+            Op::Put(put) => [put.key, put.value] = [&put.key, &put.value].map(|bytes| Bytes::copy_from_slice(bytes)),
+            Op::Txn(nested) => copy_records(nested),
+            Op::Range(_) | Op::Delete(_) => {}
+        }
     }
 }
 

@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use wheelhouse_base::ReplicaId;
 use wheelhouse_mvcc::{Command, Entry, Op, RECORD_OVERHEAD, Snapshot, Txn};
 use wheelhouse_rocks::DiskPressure;
-use wheelhouse_store::CommitError;
+use wheelhouse_store::{CommitError, STRIKES};
 
 use crate::group::Group;
 use crate::membership::Member;
@@ -83,6 +83,10 @@ impl Group {
             _ => CommitError::DiskFull,
         };
         let Command::Txn { txn, .. } = command else { return Err(refusal) };
+        let is_strike = matches!(&txn.success[..], [Op::Put(put)] if put.key.starts_with(STRIKES.as_bytes()));
+        if is_strike && txn.failure.is_empty() {
+            return Ok(());
+        }
         self.machine.load().map_err(|_| CommitError::Stopped)?;
         let growth = Growth::of(txn, &self.machine.hub().snapshot());
         // The overdrafts of many small clusters must not fill a host that is short of memory.

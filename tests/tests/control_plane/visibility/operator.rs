@@ -101,7 +101,7 @@ fn hosts_report_their_capacity(world: &World) {
     assert!(host["room"].as_u64() > Some(0) && host["spec"]["addresses"].is_object(), "{host}");
     assert!(world.tenant.run(&["--version"]).ok().contains(machine["version"].as_str().unwrap()));
     let table = world.as_operator(&["host", "list"]);
-    assert!(table.out.lines().next().unwrap().ends_with("VERSION") && table.err.contains("room for about"), "{table:?}");
+    assert!(table.out.lines().next().unwrap().ends_with("LARGEST") && table.err.contains("room for about"), "{table:?}");
 
     let info = format!(r#"wheelhouse_cluster_info{{cluster="{}",tenant="{}",name="shop"}} 1"#, world.cluster, world.account);
     let page = until("host-a runs the cluster", SOON, || Some(world.service.metrics("host-a")).filter(|page| page.contains(&info)));

@@ -50,6 +50,8 @@ struct Guard {
     purged_at: Instant,
     /// Until when the last step may still be freeing memory, and the resident bytes at that step.
     releasing: Option<(Instant, u64)>,
+    /// The most that surges have taken lately, and when. Freed memory stays resident until the next purge.
+    surges: (u64, Instant),
     /// The replica that has a ceiling of its own.
     furthest: Option<String>,
     waits: BTreeMap<String, Wait>,
@@ -78,7 +80,7 @@ struct Tenant {
 /// Runs until stopped.
 pub(crate) async fn run(host: Arc<Host>, mut stop: Stop) {
     let (now, (releasing, furthest, waits, back_off, leaving)) = (Instant::now(), Default::default());
-    let mut guard = Guard { host, period_began: now, purged_at: now, releasing, furthest, waits, back_off, leaving };
+    let mut guard = Guard { host, period_began: now, purged_at: now, surges: (0, now), releasing, furthest, waits, back_off, leaving };
     let mut pause = INTERVAL;
     while stop.or(tick(pause)).await.is_some() {
         let used = guard.resident();
@@ -123,10 +125,11 @@ impl Guard {
         let is_short = level >= Level::NoGrowth;
         let furthest = tenants.first().filter(|_| is_short);
         host.runaways.suspect(furthest.filter(|tenant| tenant.standing.runs_away(limit)).map(|tenant| &*tenant.replica));
-        self.limit_growth(&tenants, is_short, used);
-        self.end_waits(&tenants, level, used, now);
+        let lasting = used.saturating_sub(self.surges(&tenants, now));
+        self.limit_growth(&tenants, is_short, lasting);
+        self.end_waits(&tenants, level, now);
         if level >= Level::Waiting {
-            self.begin_waits(&tenants, used, now);
+            self.begin_waits(&tenants, used, lasting, now);
         }
         let is_releasing = self.releasing.is_some_and(|(until, then)| now < until && !policy::has_grown(then, used, limit));
         if level >= Level::Stopping && !is_releasing {
@@ -134,14 +137,23 @@ impl Guard {
         }
     }
 
-    fn limit_growth(&mut self, tenants: &[Tenant], is_short: bool, used: u64) {
+    /// Includes those of replicas that are stopping, and what was freed a moment ago.
+    fn surges(&mut self, tenants: &[Tenant], now: Instant) -> u64 {
+        let leaving = self.leaving.iter().map(|leaving| standing(&leaving.memory, leaving.reserved));
+        let present = policy::surges(self.host.memory.limit, tenants.iter().map(|tenant| tenant.standing).chain(leaving));
+        if present >= self.surges.0 || now >= self.surges.1 + 3 * PURGE_INTERVAL {
+            self.surges = (present, now);
+        }
+        self.surges.0
+    }
+
+    fn limit_growth(&mut self, tenants: &[Tenant], is_short: bool, lasting: u64) {
         let (limit, stored) = (self.host.memory.limit, |tenant: &Tenant| tenant.replica.store.outline().memory().live);
         // Each store adds its own reservation to the ceiling.
         let largest = tenants.iter().map(|tenant| stored(tenant).saturating_sub(tenant.replica.store.reserved_memory())).max().unwrap_or(0);
-        let lasting = policy::without_surges(used, limit, tenants.iter().map(|tenant| tenant.standing));
         self.host.groups.set_memory_ceiling(policy::ceiling(lasting, limit, largest).filter(|_| is_short));
 
-        let furthest = tenants.first().filter(|tenant| is_short && tenant.standing.is_large());
+        let furthest = tenants.first().filter(|tenant| is_short && tenant.standing.is_to_blame(lasting, limit));
         let former = std::mem::replace(&mut self.furthest, furthest.map(|tenant| tenant.name.clone()));
         if let Some(former) = tenants.iter().find(|tenant| Some(&tenant.name) == former.as_ref() && former != self.furthest) {
             former.replica.store.set_own_ceiling(None);
@@ -151,9 +163,9 @@ impl Guard {
         }
     }
 
-    fn begin_waits(&mut self, tenants: &[Tenant], used: u64, now: Instant) {
+    fn begin_waits(&mut self, tenants: &[Tenant], used: u64, lasting: u64, now: Instant) {
         let standings: Vec<Standing> = tenants.iter().map(|tenant| tenant.standing).collect();
-        for index in policy::to_wait(&standings, self.host.memory.limit) {
+        for index in policy::to_wait(&standings, lasting, self.host.memory.limit) {
             let Tenant { name, replica, .. } = &tenants[index];
             if replica.memory.waiting.borrow().is_some() {
                 continue;
@@ -169,13 +181,11 @@ impl Guard {
         }
     }
 
-    fn end_waits(&mut self, tenants: &[Tenant], level: Level, used: u64, now: Instant) {
+    fn end_waits(&mut self, tenants: &[Tenant], level: Level, now: Instant) {
         let host = &self.host;
         self.waits.retain(|name, wait| {
-            let Some(Tenant { replica, standing, .. }) = tenants.iter().find(|tenant| tenant.name == *name) else { return false };
-            let Some(held) = *replica.memory.waiting.borrow() else { return false };
-            let freed = held.working().saturating_sub(standing.working);
-            if now >= wait.until && (level < Level::NoGrowth || policy::fits(used, freed, host.memory.limit)) {
+            let Some(Tenant { replica, .. }) = tenants.iter().find(|tenant| tenant.name == *name) else { return false };
+            if now >= wait.until && level < Level::Waiting {
                 tracing::info!(cluster = %replica.id.cluster, "the cluster's controllers and requests continue");
                 replica.memory.waiting.send_replace(None);
                 replica.reapply_limits(&host.memory);

@@ -41,7 +41,8 @@ impl Level {
             Self::Normal => 0,
             Self::NoNewReplicas => wheelhouse_fleet::capacity::MEMORY_PRESSURE_PERCENT,
             Self::NoGrowth => 80,
-            Self::Waiting => FULL_PERCENT,
+            // Above what the ceiling lets stored objects take, so that a full host still runs the controllers that delete them.
+            Self::Waiting => 92,
             Self::Stopping => 95,
         }
     }
@@ -77,8 +78,9 @@ impl Standing {
         self.over + (SURGE_WEIGHT - 1) * self.surge
     }
 
-    pub fn is_large(self) -> bool {
-        self.over >= SMALL_CLUSTER_BYTES
+    /// Whether the first replica must stop growing. Not for another's surge, which leaves only `lasting` of the host in use once it has ended.
+    pub fn is_to_blame(self, lasting: u64, limit: u64) -> bool {
+        self.over >= SMALL_CLUSTER_BYTES && (self.surge >= significant(limit) || Level::NoGrowth.next(lasting, limit) >= Level::NoGrowth)
     }
 
     /// Whether the replica would be the cause if the kernel killed the process now.
@@ -92,9 +94,9 @@ fn significant(limit: u64) -> u64 {
     percent_of(limit, HYSTERESIS).clamp(4 << 20, 64 << 20)
 }
 
-/// What the host uses once the surges have ended. They end when their clusters wait, so other clusters need not stop growing for them.
-pub fn without_surges(used: u64, limit: u64, replicas: impl Iterator<Item = Standing>) -> u64 {
-    used.saturating_sub(replicas.map(|replica| replica.surge).filter(|surge| *surge >= significant(limit)).sum())
+/// The memory that is taken only for now. Surges end when their clusters wait, so other clusters need not give way for them.
+pub fn surges(limit: u64, replicas: impl Iterator<Item = Standing>) -> u64 {
+    replicas.map(|replica| replica.surge).filter(|surge| *surge >= significant(limit)).sum()
 }
 
 /// The stored bytes from which a cluster may not grow. It starts at the size of the `largest` cluster and falls as memory fills.
@@ -106,10 +108,12 @@ pub fn ceiling(used: u64, limit: u64, largest: u64) -> Option<u64> {
 }
 
 /// The indexes of the replicas that wait, of those given by rank: all that surge, or else the first, if that frees anything.
-pub fn to_wait(replicas: &[Standing], limit: u64) -> Vec<usize> {
+/// `lasting` is what the host uses without the [`surges`].
+pub fn to_wait(replicas: &[Standing], lasting: u64, limit: u64) -> Vec<usize> {
     let surging: Vec<usize> = (0..replicas.len()).filter(|index| replicas[*index].surge >= significant(limit)).collect();
     let is_worth_it = |first: &Standing| first.working.min(first.over) >= significant(limit);
-    if surging.is_empty() && replicas.first().is_some_and(is_worth_it) { vec![0] } else { surging }
+    let is_full = Level::Normal.next(lasting, limit) >= Level::Waiting;
+    if surging.is_empty() && is_full && replicas.first().is_some_and(is_worth_it) { vec![0] } else { surging }
 }
 
 /// The replicas to stop: by rank, until they make up for the growth that [`has_grown`] waits for.
@@ -160,9 +164,10 @@ mod tests {
     #[test]
     fn a_cluster_that_stores_nothing_and_surges_gives_way_instead_of_its_neighbour() {
         let (limit, cause, neighbour) = (400 << 20, standing(310, 309, 305), standing(6, 2, 1));
-        let lasting = without_surges(390 << 20, limit, [cause, neighbour].into_iter());
+        let lasting = (390 << 20) - surges(limit, [cause, neighbour].into_iter());
         assert_eq!((lasting >> 20, ceiling(lasting, limit, 3 << 20)), (85, None));
-        assert_eq!(to_wait(&[cause, neighbour], limit), [0]);
+        assert_eq!(to_wait(&[cause, neighbour], lasting, limit), [0]);
+        assert!(to_wait(&[standing(50, 40, 0)], lasting, limit).is_empty(), "the cause has stopped, and its memory is not free yet");
         assert_eq!(to_stop(vec![(neighbour, "neighbour"), (cause, "cause")], limit), ["cause"]);
         assert!(cause.runs_away(limit) && !neighbour.runs_away(limit));
     }
@@ -170,7 +175,7 @@ mod tests {
     #[test]
     fn a_surge_goes_before_a_cluster_that_was_always_larger() {
         let (limit, large, surging) = (16 * GIB, standing(7000, 2000, 10), standing(5000, 4990, 4980));
-        assert_eq!(to_wait(&[large, surging], limit), [1]);
+        assert_eq!(to_wait(&[large, surging], 10 * GIB, limit), [1]);
         assert_eq!(to_stop(vec![(large, "large"), (surging, "surging")], limit), ["surging"]);
         assert_eq!(to_stop(vec![(large, "large"), (standing(90, 80, 70), "busy")], limit), ["large"]);
         assert!(!large.runs_away(limit));
@@ -178,7 +183,7 @@ mod tests {
 
     #[test]
     fn without_a_surge_only_the_first_waits_and_only_if_that_frees_memory_beyond_its_reservation() {
-        let waits = |first| to_wait(&[first, standing(100, 90, 0)], GIB);
+        let waits = |first| to_wait(&[first, standing(100, 90, 0)], GIB, GIB);
         assert_eq!([standing(500, 200, 0), standing(500, 5, 0), standing(0, 200, 0)].map(waits), [vec![0], vec![], vec![]]);
     }
 
