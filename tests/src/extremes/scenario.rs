@@ -30,7 +30,7 @@ impl Scenario {
         let has_template = |start: &&Value| start["spec"]["template"].is_object() || start["spec"]["jobTemplate"].is_object();
         let (workloads, others): (Vec<&Value>, Vec<&Value>) = starts().iter().partition(has_template);
         let workload = Subject::draw(client, dice.of("workload"), workloads[(seed % workloads.len() as u64) as usize]).await?;
-        let other = Subject::draw(client, dice.of("other"), dice.of("kind").pick(&others)).await?;
+        let other = Subject::draw(client, dice.of("other"), dice.of("kind").pick::<&Value>(&others)).await?;
         let surroundings = Surroundings::draw(dice, &workload);
         Ok(Self { seed, workload, other, surroundings })
     }
