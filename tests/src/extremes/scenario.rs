@@ -44,14 +44,13 @@ impl Scenario {
         self.surroundings.create(client, &self.other).await
     }
 
-    /// Some copies may be refused, such as Services beyond the last node port, but not all.
+    /// Some copies may be refused, such as Services beyond the last node port, which a dry run does not allocate. One workload must exist.
     pub async fn create(&self, client: &Client) -> Result<()> {
+        create_all(client, self.other.copies()).await;
         // The workload comes last, because its pods fill the quota.
-        for subject in [&self.other, &self.workload] {
-            let mut errors = create_all(client, subject.copies()).await;
-            if errors.len() == subject.count {
-                return Err(errors.swap_remove(0)).with_context(|| format!("creating a {}", subject.object["kind"]));
-            }
+        let mut errors = create_all(client, self.workload.copies()).await;
+        if errors.len() == self.workload.count {
+            return Err(errors.swap_remove(0)).with_context(|| format!("creating a {}", self.workload.object["kind"]));
         }
         Ok(())
     }

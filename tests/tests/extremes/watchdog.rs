@@ -12,7 +12,7 @@ use anyhow::Result;
 use parking_lot::Mutex;
 use rustix::time::{ClockId, clock_gettime};
 use wheelhouse_client::Client;
-use wheelhouse_heap::{Account, halt_beyond};
+use wheelhouse_heap::{Account, Charged, halt_beyond};
 use wheelhouse_store::{MemoryStore, Store};
 use wheelhouse_tests::extremes::starts;
 
@@ -105,7 +105,11 @@ impl Watched {
         WATCHED.with(|watched| drop(watched.set(self.clone())));
         self.account.charge_thread();
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().expect("the runtime starts");
-        let playing = async { play(cluster::start(self.store.clone(), self.readings.clone()).await?, self.scenario.clone()).await };
+        let playing = async {
+            let client = cluster::start(self.store.clone(), self.readings.clone()).await?;
+            // The test's own objects and requests do not count. The API server bounds those by their size.
+            Charged::new(None, Box::pin(play(client, self.scenario.clone()))).await
+        };
         if let Err(error) = halt_beyond(MAX_BYTES, self.halted.clone(), || runtime.block_on(playing)) {
             self.failure.lock().get_or_insert(format!("{error:#}"));
         }
