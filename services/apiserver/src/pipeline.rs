@@ -469,6 +469,7 @@ impl ApiServer {
                 None => return Ok(page_not_found()),
             }
         };
+        let decoded = transit::decoded::Decoded::new(self.account_for(incoming.origin));
         let call = Call {
             server: self,
             user,
@@ -484,6 +485,7 @@ impl ApiServer {
             seed: rand::random(),
             warnings: incoming.warnings,
             trail: incoming.trail,
+            decoded: Some(&decoded),
         };
         let verdict = self.security.auditor.verdict(incoming.trail, info);
         if verdict.level >= Level::Request {

@@ -4,6 +4,7 @@
 //! account gets a 429 with `Retry-After`, and other clusters on the host are unaffected. [`backlog`] reclaims bytes from stalled clients.
 
 pub mod backlog;
+pub mod decoded;
 
 use bytes::{Buf, BufMut, Bytes};
 use http::{HeaderMap, Method, request};

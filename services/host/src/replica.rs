@@ -323,7 +323,7 @@ impl Replica {
     /// Applies the cluster's limits, as far as the host's memory allows them.
     pub(crate) fn reapply_limits(&self, memory: &Memory) {
         let _applying = self.meters.applying.lock();
-        self.apply_limits(&self.orders.borrow().limits, memory.is_low());
+        self.apply_limits(&self.orders.borrow().limits, memory);
     }
 
     pub(crate) fn orders(&self) -> watch::Receiver<ReplicaSpec> {

@@ -167,6 +167,7 @@ impl<'a> Write<'a> {
             seed: rand::random(),
             warnings: &self.warnings,
             trail: &self.trail,
+            decoded: None,
         }
     }
 

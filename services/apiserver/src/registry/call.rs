@@ -47,6 +47,8 @@ pub struct Call<'a> {
     pub warnings: &'a Mutex<Vec<String>>,
     /// Collects the audit event.
     pub trail: &'a AuditTrail,
+    /// `None` for a restore, whose objects were stored before.
+    pub decoded: Option<&'a crate::transit::decoded::Decoded<'a>>,
 }
 
 impl<'a> Call<'a> {

@@ -41,17 +41,17 @@ impl Incoming {
             return Err(decode::wrong_kind(&kind, &decoded.object, call.expected()).into());
         }
         call.warn(decoded.warnings);
-        Ok(Self::defaulted(call, decoded.object))
+        Self::defaulted(call, decoded.object)
     }
 
     /// Patches the live object and decodes the result. Fails with 422.
     pub fn from_patch(call: &Call<'_>, patcher: Patcher, live: &Value, validation: FieldValidation) -> Answer<Self> {
-        Ok(Self::defaulted(call, patcher.patch(call, live, call.expected(), validation)?))
+        Self::defaulted(call, patcher.patch(call, live, call.expected(), validation)?)
     }
 
     /// Decodes the result of a server-side apply. Fails with 500, as kube-apiserver does.
     pub fn from_apply(call: &Call<'_>, merged: Value) -> Answer<Self> {
-        Ok(Self::defaulted(call, decode_applied(call, merged, call.expected())?))
+        Self::defaulted(call, decode_applied(call, merged, call.expected())?)
     }
 
     /// The same for an existing object. The kind's large field, often hundreds of kilobytes, is not decoded again if it is unchanged.
@@ -83,7 +83,8 @@ impl Incoming {
         (self.object, self.sent)
     }
 
-    fn defaulted(call: &Call<'_>, mut object: Value) -> Self {
+    fn defaulted(call: &Call<'_>, mut object: Value) -> Answer<Self> {
+        call.decoded.map_or(Ok(()), |decoded| decoded.charge(&object, call.resource().is_custom()))?;
         let empty_map = call.resource().strategy().keeps_sent_empty.filter(|name| object[*name].as_object().is_some_and(Map::is_empty));
         let sent = AsSent { empty_map, ..AsSent::of(&object) };
         // An empty list clears all managers, but the canonical form would drop it.
@@ -92,7 +93,7 @@ impl Incoming {
         if clears_managers {
             object.metadata_mut().insert("managedFields".into(), Value::Array(Vec::new()));
         }
-        Self { object, sent }
+        Ok(Self { object, sent })
     }
 }
 

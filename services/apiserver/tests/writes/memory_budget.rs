@@ -227,3 +227,13 @@ async fn definitions_at_their_limit_can_shrink_and_be_deleted() {
     assert_eq!(code("DELETE", &path, Value::Null).await, 200);
     assert_eq!(code("POST", MAPS, map("other", 10)).await, 201);
 }
+
+#[tokio::test]
+async fn a_small_body_of_many_structs_is_refused_before_it_is_defaulted() {
+    let harness = cluster().await;
+    for (containers, code) in [(1000, 422), (3000, 429)] {
+        let pod = json!({"metadata": {"name": "a"}, "template": {"spec": {"containers": vec![json!({}); containers]}}});
+        assert_eq!(send(&harness, "POST", "/api/v1/namespaces/default/podtemplates", "application/json", &pod).await.status(), code);
+        assert_eq!(harness.server.transit().used(), 0);
+    }
+}

@@ -17,6 +17,7 @@ use wheelhouse_runtime::{Metrics, Stop};
 use crate::connections::ConnectionBudgets;
 use crate::connections::handshakes::Handshakes;
 use crate::host::Host;
+use crate::host::memory::Memory;
 use crate::replica::Replica;
 use crate::replica::usage::NODES_PREFIX;
 
@@ -96,13 +97,16 @@ impl Meters {
 }
 
 impl Replica {
-    pub(crate) fn apply_limits(&self, limits: &Limits, low_memory: bool) {
-        let squeezed = low_memory && !self.id.cluster.is_system();
+    pub(crate) fn apply_limits(&self, limits: &Limits, memory: &Memory) {
+        let squeezed = memory.is_low() && !self.id.cluster.is_system();
         let value = |limit| in_effect(limits, limit, self.meters.nodes(), *MAX_GROWN_MILLICORES);
         self.store.set_history_limit(value(Limit::History));
         self.server.definition_limit().set(as_usize(value(Limit::Definitions)));
         let waits = self.memory.waiting.borrow().is_some();
-        let lowered = [(squeezed, LOW_MEMORY_TRANSIT), (waits, WAITING_TRANSIT)].into_iter().filter_map(|(applies, bytes)| applies.then_some(bytes));
+        // One cluster's requests must not fill a small host.
+        let share = (limits.explicit(Limit::Transit).is_none(), LOW_MEMORY_TRANSIT.max(memory.limit() / 4));
+        let lowered =
+            [share, (squeezed, LOW_MEMORY_TRANSIT), (waits, WAITING_TRANSIT)].into_iter().filter_map(|(applies, bytes)| applies.then_some(bytes));
         self.server.transit().set_limit(as_usize(lowered.fold(value(Limit::Transit), u64::min)));
         for (open, limit) in [(self.server.streams(), Limit::Streams), (self.server.connections(), Limit::Connections)] {
             open.set_limit(as_usize(value(limit)).min(if waits { open.used() + WAITING_OPENINGS } else { usize::MAX }));
