@@ -1,6 +1,7 @@
 //! One tenant's load must not end a host, or fail a request of another tenant.
 
 mod hazards;
+mod measured;
 mod reservation;
 mod soak;
 mod workloads;

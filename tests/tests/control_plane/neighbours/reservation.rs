@@ -54,7 +54,7 @@ fn lacks_memory(service: &Service, cluster_id: &str) -> bool {
 }
 
 /// About 256 KiB, most of it descriptions.
-fn definition(number: usize) -> Value {
+pub fn definition(number: usize) -> Value {
     let description = "Selects how the component runs. The operator's default applies if it is unset. ".repeat(12);
     let fields: Value = (0..250).map(|field| (format!("field{number}x{field}"), json!({"type": "string", "description": description}))).collect();
     let version = json!({"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": {"type": "object", "properties": fields}}});
