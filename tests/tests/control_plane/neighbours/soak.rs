@@ -29,7 +29,7 @@ const WRITES_PER_STEP: u64 = 8;
 const INFLATE_EVERY: Duration = Duration::from_secs(180);
 
 /// The hosts' average in the long run, which leaves room for other tests.
-const MAX_CORES: f64 = 0.7;
+const MAX_CORES: f64 = 0.4;
 
 #[test]
 fn short_run_ends_no_host_and_fails_no_request_of_the_neighbour() {
