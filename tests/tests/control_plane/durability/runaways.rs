@@ -1,6 +1,7 @@
 //! A cluster that has ended two hosts is held.
 
 use serde_json::json;
+use wheelhouse_tests::string;
 
 use super::*;
 
@@ -12,11 +13,11 @@ impl World<'_> {
         let (record, log) = (self.service.data().join(host).join("runaways.json"), || self.service.log(host).matches("host started").count());
         if let Some(object) = object {
             let machine = self.operator.object(&["host", host])["metadata"]["annotations"]["fleet.wheelhouse.dev/machine"].clone();
-            let machine: Value = serde_json::from_str(machine.as_str().unwrap()).unwrap();
-            let revision: u64 = self.kubectl.object(&["deployment", "web"])["metadata"]["resourceVersion"].as_str().unwrap().parse().unwrap();
-            let at = std::time::UNIX_EPOCH.elapsed().unwrap().as_micros() as u64;
+            let machine: Value = serde_json::from_str(&string(&machine)).expect("the machine is JSON");
+            let revision: u64 = string(&self.kubectl.object(&["deployment", "web"])["metadata"]["resourceVersion"]).parse().expect("a number");
+            let at = std::time::UNIX_EPOCH.elapsed().expect("the clock is set").as_micros() as u64;
             let strike = json!({"at": at, "build": machine["version"], "cause": "it ate the host", "object": object, "revision": revision});
-            std::fs::write(&record, json!([[self.cluster()["status"]["clusterID"], strike]]).to_string()).unwrap();
+            std::fs::write(&record, json!([[self.cluster()["status"]["clusterID"], strike]]).to_string()).expect("the record is written");
         }
         let starts = log();
         self.service.kill_host(host);
@@ -61,7 +62,7 @@ fn cluster_that_ended_two_hosts_is_held_until_its_tenant_mends_the_object() {
     demo.kubectl.run(&["create", "namespace", "while-held"]).ok();
 
     // The next leader holds it too. By the time that its host is back, a controller would have served the namespace.
-    let leader = wheelhouse_tests::string(&demo.cluster()["status"]["leader"]);
+    let leader = string(&demo.cluster()["status"]["leader"]);
     demo.end_host(&leader, None);
     until("the API serves", SOON, || (demo.kubectl.run(&["get", "namespace", "while-held"]).code == 0).then_some(()));
     assert!(holds(&demo.cluster(), HELD) && !demo.has_account("while-held"));

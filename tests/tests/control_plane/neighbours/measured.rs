@@ -51,7 +51,7 @@ fn measured_memory_is_what_the_hosts_free() {
     };
     let (pods, secrets) = (|cluster: &Kubectl| store_pods(cluster, 1500), |cluster: &Kubectl| store_secrets(cluster, 40));
     // The first deletion fills the database's cache, which belongs to no cluster.
-    let loads: [(&str, &dyn Fn(&Kubectl)); 4] = [("first", &secrets), ("definitions", &definitions), ("pods", &pods), ("secrets", &secrets)];
+    let loads = [("first", &secrets as &dyn Fn(&Kubectl)), ("definitions", &definitions), ("pods", &pods), ("secrets", &secrets)];
     let mut wrong = Vec::new();
     for (name, load) in loads {
         load(&tenant.create_cluster(name));
