@@ -61,9 +61,13 @@ pub struct Config {
     /// Domain of the clusters' DNS names. Must match the hosts' value.
     #[arg(long, default_value = "wheelhouse.internal")]
     pub base_domain: String,
-    /// Require this invitation code at sign-up. Without it, every client can sign up.
+    /// Require this invitation code at sign-up. Defaults to the one that `wheelhouse-host invitation` prints, which a service on loopback
+    /// does not require of its own machine.
     #[arg(long, env = "WHEELHOUSE_INVITATION", hide_env_values = true)]
     pub invitation: Option<String>,
+    /// Let every client sign up without a code, unless --invitation is set.
+    #[arg(long, env = "WHEELHOUSE_OPEN_SIGN_UP")]
+    pub open_sign_up: bool,
     /// Maximum sign-ups per hour from one IP address.
     #[arg(long, env = "WHEELHOUSE_SIGNUPS_PER_HOUR", default_value_t = 20)]
     pub signups_per_hour: u32,

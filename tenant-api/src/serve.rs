@@ -27,6 +27,10 @@ const DRAIN: Duration = Duration::from_secs(10);
 /// The same for connections that were accepted during the drain. New clients wait for the next process meanwhile.
 const LAST_DRAIN: Duration = Duration::from_secs(2);
 
+/// A request's extension: the TLS server name of its connection, if the client sent one.
+#[derive(Clone)]
+pub(crate) struct ServerName(pub Arc<str>);
+
 /// Serves `router` until `stop` resolves, then lets requests finish. It accepts connections until it passes the listener on.
 pub async fn serve(
     listener: TcpListener,
@@ -73,12 +77,16 @@ async fn accept(
                 return;
             };
             let Ok(Ok(stream)) = tokio::time::timeout(HANDSHAKE_TIMEOUT, acceptor.accept(tcp)).await else { return };
+            let server_name = stream.get_ref().1.server_name().map(|name| ServerName(name.into()));
             let Ok(stream) = first_bytes(stream, HANDSHAKE_TIMEOUT).await else { return };
             let requested = Arc::new(Notify::new());
             let on_request = Arc::clone(&requested);
             let service = hyper::service::service_fn(move |mut request: hyper::Request<hyper::body::Incoming>| {
                 on_request.notify_one();
                 request.extensions_mut().insert(ConnectInfo::<SocketAddr>(peer));
+                if let Some(name) = &server_name {
+                    request.extensions_mut().insert(name.clone());
+                }
                 router.clone().oneshot(request.map(axum::body::Body::new))
             });
             let mut builder = auto::Builder::new(TokioExecutor::new());

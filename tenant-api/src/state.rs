@@ -1,5 +1,6 @@
 //! What handlers share.
 
+pub mod invitation;
 pub(crate) mod live;
 mod oidc;
 pub(crate) mod operator_key;
@@ -14,6 +15,7 @@ use wheelhouse_kinds::fleet;
 use wheelhouse_pki::SealingKey;
 use wheelhouse_runtime::Metrics;
 
+use self::invitation::SignUpPolicy;
 use self::live::Live;
 use self::oidc::Oidc;
 use crate::config::Config;
@@ -43,7 +45,7 @@ pub struct Parts {
     pub internal_endpoint: String,
     pub kubeconfig_server: crate::config::kubeconfig_server::ServerStyle,
     pub base_domain: String,
-    pub invitation: Option<String>,
+    pub(crate) sign_up: SignUpPolicy,
     /// The base of the clusters' public issuers.
     pub(crate) issuer_url: Option<String>,
     versions_as_of: Option<jiff::civil::Date>,
@@ -85,6 +87,7 @@ impl App {
             live: Arc::default(),
             session_key: operator_key.derive("console sessions"),
             form_key: hmac::Key::new(hmac::HMAC_SHA256, operator_key.derive("console forms").as_bytes()),
+            sign_up: SignUpPolicy::new(config, &operator_key),
             system,
             operator_key,
             operator_key_file: config.operator_key.clone(),
@@ -92,7 +95,6 @@ impl App {
             internal_endpoint: config.internal_endpoint.clone().unwrap_or_else(|| config.endpoint.clone()),
             kubeconfig_server: config.kubeconfig_server,
             base_domain: config.base_domain.clone(),
-            invitation: config.invitation.clone(),
             issuer_url: config.issuer.issuer_url.clone(),
             versions_as_of: config.versions_as_of,
             requests: Buckets::new(rate, rate * 10.0),

@@ -25,6 +25,7 @@ use crate::limits::client_of;
 use crate::pages::Sent;
 use crate::problem::Problem;
 use crate::state::App;
+use crate::state::invitation::Invitation;
 
 /// What a tenant may do in its own namespace of the system control plane; the role is one of the system's bootstrap objects.
 pub const TENANT_ROLE: &str = "wheelhouse:tenant";
@@ -38,12 +39,9 @@ pub struct Welcome {
     pub key: NewKey,
 }
 
-pub async fn make(app: &App, from: IpAddr, request: SignUp, draw: &mut Draw) -> Result<Welcome, Problem> {
+pub async fn make(app: &App, from: IpAddr, invitation: &Invitation, request: SignUp, draw: &mut Draw) -> Result<Welcome, Problem> {
     parse::account_name(&request.name).map_err(|message| Problem::invalid("name", message))?;
-    if app.invitation.is_some() && app.invitation != request.invitation {
-        let detail = "the invitation code is missing or wrong; ask the operator for one (CLI: `wheelhouse signup --invitation CODE`)";
-        return Err(Problem::new(StatusCode::FORBIDDEN, "invitation-required", "An invitation is required", detail));
-    }
+    invitation.check(request.invitation.as_deref())?;
     if let Err(seconds) = app.signups.take(client_of(from), app.clock.now()) {
         return Err(Problem::too_many("too many sign-ups from this address; try again later", seconds));
     }
@@ -91,11 +89,12 @@ pub async fn make(app: &App, from: IpAddr, request: SignUp, draw: &mut Draw) -> 
 pub async fn sign_up(
     State(app): State<App>,
     ConnectInfo(peer): ConnectInfo<SocketAddr>,
+    invitation: Invitation,
     headers: HeaderMap,
     sent: Sent<SignUp>,
 ) -> Result<(StatusCode, Json<NewTenant>), Problem> {
     let mut draw = Idempotency::of_request(&headers, &sent.bytes)?.sign_up_draw(&app, client_of(peer.ip()));
-    let Welcome { tenant, key } = make(&app, peer.ip(), sent.read()?, &mut draw).await?;
+    let Welcome { tenant, key } = make(&app, peer.ip(), &invitation, sent.read()?, &mut draw).await?;
     Ok((StatusCode::CREATED, Json(NewTenant { tenant, api_key: FirstApiKey { id: key.id, key: key.text } })))
 }
 

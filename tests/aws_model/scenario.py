@@ -14,6 +14,7 @@ from .isolation import ENDPOINT_NAME
 from .machine import Machine
 from .support import check, until
 
+INVITATION = "/wheelhouse/hosts/invitation"
 OPERATOR = "/var/lib/wheelhouse/host/credentials/operator.kubeconfig"
 
 
@@ -36,7 +37,9 @@ def every_host_has_the_ssm_agent_and_operator_credentials(account: Account) -> N
 def a_tenant_creates_a_cluster_through_a_restricted_load_balancer(account: Account) -> None:
     check(not account.balancer.admits("192.0.2.1", 443), "allowed_cidrs does not restrict clients")
     install_certificate(account, "first")
-    account.wheelhouse("signup", "--name", "acme", "--email", "ops@example.test")
+    account.wait("a host has published the invitation code", lambda: INVITATION in account.cloud.parameter_keys)
+    code = account.cloud.call("ssm", "GetParameter", Name=INVITATION, WithDecryption=True)["Parameter"]["Value"]
+    account.wheelhouse("signup", "--name", "acme", "--email", "ops@example.test", "--invitation", code)
     account.wheelhouse("cluster", "create", "shop", "--wait")
     (account.site.work / "shop").write_text(account.wheelhouse("cluster", "kubeconfig", "shop"))
     account.write("created")

@@ -27,7 +27,7 @@ class Address(Enum):
 
     OWN = ("127.0.0.1",)
     SHARED = ("127.0.0.1", "--kubeconfig-server=endpoint")
-    ADVERTISED = ("0.0.0.0", f"--advertise={MACHINE}")
+    ADVERTISED = ("0.0.0.0", f"--advertise={MACHINE}", "--open-sign-up")
 
 
 def installed(name: str) -> Path:

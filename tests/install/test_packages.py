@@ -179,7 +179,7 @@ class Packages(unittest.TestCase):
         server.run(f"{host} init --data-dir {DATA}/host --name a --zone a --advertise {SERVER} --endpoint https://{SERVER}:6443")
         certificate = f"{host} credentials api-certificate --data-dir {DATA}/host --names localhost,{SERVER} --out"
         self.assertIn("choose another --out", server.attempt(f"{certificate} {DATA}/host").stderr)
-        server.run(f"{certificate} {DATA}/api; echo WHEELHOUSE_INVITATION=secret >> /etc/wheelhouse/api.env")
+        server.run(f"{certificate} {DATA}/api; sed -i 's/--listen 127.0.0.1/--listen 0.0.0.0/' /etc/wheelhouse/api.env")
         token = server.run(f"{host} token --data-dir {DATA}/host")
         with contextlib.ExitStack() as running:
             running.enter_context(server.daemon("a", unit_command(server, "wheelhouse-host")))
@@ -193,7 +193,7 @@ class Packages(unittest.TestCase):
                 running.enter_context(server.daemon(unit, unit_command(server, unit)))
             server.retry("wheelhouse host list --kubeconfig /tmp/c/credentials/operator.kubeconfig -o name | grep -x c")
             signup = f"wheelhouse signup --endpoint https://localhost:7443 --ca {DATA}/api/ca.crt --name acme --email ops@example.com"
-            server.retry(f"{signup} --invitation secret")
+            server.retry(f"{signup} --invitation $({host} invitation --data-dir /tmp/c)")
             self.assertIn("invitation", server.attempt(signup).stderr)
             self.assertEqual(json.loads(server.run("wheelhouse cluster create shop --wait -o json"))["readyReplicas"], 3)
 

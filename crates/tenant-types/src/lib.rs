@@ -20,6 +20,7 @@ mod foreign;
 pub mod group_volumes;
 mod identity_provider;
 mod import;
+pub mod invitation;
 mod issued;
 mod join_script;
 mod list;

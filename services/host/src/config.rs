@@ -38,6 +38,12 @@ pub enum Command {
     Run(Run),
     /// Print the --token and --ca-cert-hash flags for `join`.
     Token(Token),
+    /// Print the invitation code with which tenants sign up, unless the tenant API has --invitation.
+    Invitation {
+        /// Data directory of a host on this machine.
+        #[arg(long, value_name = "DIR")]
+        data_dir: PathBuf,
+    },
     /// Issue a certificate or kubeconfig for another process or an operator.
     Credentials(Credentials),
     /// Replace host.key, which encrypts the clusters' keys on this host. The host must be stopped.

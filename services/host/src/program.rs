@@ -1,11 +1,13 @@
 //! Runs one command of `wheelhouse-host`.
 
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context;
 use wheelhouse_backup::{export, recover, volumes};
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_runtime::{telemetry, ticks};
+use wheelhouse_tenant_types::invitation::generated_code;
 
 use crate::config::{Cli, Command, CredentialKind, Identity};
 use crate::directory::Directory;
@@ -25,6 +27,7 @@ pub async fn run(cli: Cli) -> anyhow::Result<()> {
                 None => init::init(&flags)?,
             }
             print_next_steps(&flags.identity);
+            eprintln!("Sign up:     wheelhouse signup --invitation {}", invitation_code(&flags.identity.data_dir)?);
             Ok(())
         }
         Some(Command::Join(mut flags)) => {
@@ -55,6 +58,10 @@ pub async fn run(cli: Cli) -> anyhow::Result<()> {
             println!("--token {} --ca-cert-hash {}", token::issue(&keys.operator.get(), expires), directory.authority(&keys)?.hash());
             Ok(())
         }
+        Some(Command::Invitation { data_dir }) => {
+            println!("{}", invitation_code(&data_dir)?);
+            Ok(())
+        }
         Some(Command::RotateKey { data_dir }) => {
             let directory = Directory::new(data_dir);
             let name = directory.host()?.name;
@@ -82,6 +89,10 @@ pub async fn run(cli: Cli) -> anyhow::Result<()> {
             init::credentials(&directory, &directory.authority(&keys)?, &host, flags.kind, &flags.out, life)
         }
     }
+}
+
+fn invitation_code(data_dir: &Path) -> anyhow::Result<String> {
+    Ok(generated_code(Directory::new(data_dir).keys()?.operator.get().as_bytes()))
 }
 
 fn print_next_steps(identity: &Identity) {

@@ -14,6 +14,7 @@ use super::parts::{Field, copyable, field, hidden, trouble};
 use super::session::{Visit, begin};
 use crate::problem::Problem;
 use crate::state::App;
+use crate::state::invitation::Invitation;
 use crate::tenants::{self, Welcome};
 
 #[derive(Default, Deserialize)]
@@ -75,19 +76,24 @@ fn welcome(welcome: &Welcome) -> Markup {
     }
 }
 
-pub async fn page(State(app): State<App>, visit: Visit) -> Response {
-    let body = view(&token(&app, &visit), &SignUp::default(), app.invitation.is_some(), None);
+pub async fn page(State(app): State<App>, invitation: Invitation, visit: Visit) -> Response {
+    let body = view(&token(&app, &visit), &SignUp::default(), invitation.is_required(), None);
     page_with(StatusCode::OK, &Shell { title: "Sign up", body, ..Shell::default() }, visit.cookie())
 }
 
-pub async fn submit(State(app): State<App>, ConnectInfo(peer): ConnectInfo<SocketAddr>, form: Submitted<Visit, SignUp>) -> Result<Response, Problem> {
+pub async fn submit(
+    State(app): State<App>,
+    ConnectInfo(peer): ConnectInfo<SocketAddr>,
+    invitation: Invitation,
+    form: Submitted<Visit, SignUp>,
+) -> Result<Response, Problem> {
     let Submitted { holder: visit, fields, once } = form;
     let request = wheelhouse_tenant_types::SignUp {
         name: fields.name.clone(),
         email: fields.email.clone(),
         invitation: Some(fields.invitation.clone()).filter(|code| !code.is_empty()),
     };
-    let made = async { tenants::make(&app, peer.ip(), request, &mut once.draw(&app)?).await };
+    let made = async { tenants::make(&app, peer.ip(), &invitation, request, &mut once.draw(&app)?).await };
     match made.await {
         Ok(made) => {
             let cookies = begin(&app, made.key.key_id())?;
@@ -95,7 +101,7 @@ pub async fn submit(State(app): State<App>, ConnectInfo(peer): ConnectInfo<Socke
         }
         Err(mut problem) => {
             let token = retry_token(&mut problem, once.token, token(&app, &visit));
-            let body = view(&token, &fields, app.invitation.is_some(), Some(&problem));
+            let body = view(&token, &fields, invitation.is_required(), Some(&problem));
             Ok(page_with(problem.status, &Shell { title: "Sign up", body, ..Shell::default() }, visit.cookie()))
         }
     }

@@ -25,6 +25,7 @@ use crate::pages::{OptionalPage, Page, Sent};
 use crate::problem::Problem;
 use crate::schemas::components;
 use crate::state::App;
+use crate::state::invitation::Invitation;
 
 pub struct Route {
     pub method: &'static str,
@@ -231,6 +232,7 @@ impl<T: Part> Part for Result<T, Problem> {
 impl<T> Part for ConnectInfo<T> {}
 impl<T> Part for Path<T> {}
 impl Part for HeaderMap {}
+impl Part for Invitation {}
 impl Part for State<App> {}
 impl Part for StatusCode {}
 

@@ -68,3 +68,8 @@ output "api_endpoint" {
   description = "URL of the tenant API, for `wheelhouse signup --endpoint` and the provider's `endpoint`."
   value       = module.service.api_endpoint
 }
+
+output "invitation_command" {
+  description = "Command that prints the code for `wheelhouse signup --invitation`."
+  value       = module.service.invitation_command
+}

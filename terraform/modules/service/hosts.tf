@@ -48,6 +48,7 @@ resource "aws_launch_template" "host" {
       KMS_KEY            = aws_kms_key.service.arn
       ENDPOINT           = "${var.endpoint_name}:443"
       ISSUER_NAME        = var.issuer_name
+      OPEN_SIGN_UP       = tostring(var.open_sign_up)
       SERVICE_ADDRESSES  = join(",", [for address in aws_eip.outbound : address.public_ip])
       CERTIFICATE_SECRET = var.api_certificate_secret_arn
       ARCHIVE_URL        = local.archive_url

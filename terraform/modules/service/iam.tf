@@ -46,7 +46,7 @@ data "aws_iam_policy_document" "host" {
   statement {
     sid       = "FindingOneAnother"
     actions   = ["ssm:GetParameter", "ssm:PutParameter"]
-    resources = [for name in ["founder", "join"] : "${local.parameters_arn}/${name}"]
+    resources = [for name in ["founder", "invitation", "join"] : "${local.parameters_arn}/${name}"]
   }
 
   statement {

@@ -18,6 +18,11 @@ output "api_endpoint" {
   value       = "https://${var.endpoint_name}:7443"
 }
 
+output "invitation_command" {
+  description = "Command that prints the invitation code for `wheelhouse signup`. Hosts publish the code within a minute of their start."
+  value       = "aws ssm get-parameter --region ${local.region} --name ${local.parameters}/invitation --with-decryption --query Parameter.Value --output text"
+}
+
 output "backups_bucket" {
   description = "Name of the S3 bucket for backups."
   value       = aws_s3_bucket.backups.bucket

@@ -84,6 +84,13 @@ variable "allowed_cidrs" {
   default     = ["0.0.0.0/0"]
 }
 
+variable "open_sign_up" {
+  description = "Lets every client in `allowed_cidrs` sign up without the invitation code."
+  type        = bool
+  default     = false
+  nullable    = false
+}
+
 variable "recovery_public_key" {
   description = "Turns backups on. The line that `wheelhouse-host recovery-key --out FILE` prints. Keep FILE outside this account: a recovery needs it."
   type        = string

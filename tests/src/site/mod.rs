@@ -109,7 +109,9 @@ impl Site {
 
     /// Signs a new tenant up through HAProxy, from a machine or else from the client. Each tenant API allows an address one sign-up.
     pub fn sign_up(&self, machine: Option<usize>, configuration: &str) -> Ran {
-        let arguments = format!("signup --endpoint https://{HAPROXY}:7443 --ca {} --name acme --email ops@example.com", self.at("a-api/ca.crt"));
+        let code = self.run(&self.machines[0], "wheelhouse-host", &format!("invitation --data-dir {}", self.at("a-host"))).ok();
+        let (ca, code) = (self.at("a-api/ca.crt"), code.trim());
+        let arguments = format!("signup --endpoint https://{HAPROXY}:7443 --ca {ca} --invitation {code} --name acme --email ops@example.com");
         let mut command = self.command(&binary("wheelhouse"), &arguments);
         self.output(machine.map_or(&self.client, |machine| &self.machines[machine]), command.env("XDG_CONFIG_HOME", self.at(configuration)))
     }

@@ -18,6 +18,7 @@ mod new_hosts;
 mod preflight;
 mod renewal;
 mod resume;
+mod sign_up;
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -70,9 +71,10 @@ async fn serve(layout: &Layout, children: &mut Children, new_hosts: &[String], w
         profiles::trust_recovered_service(&layout.api_url(), &ca).await?;
     }
     let config = write_profile(layout, &ca)?;
-    announce(layout, &config, with_demo);
+    let invitation = sign_up::required_code(layout)?;
+    announce(layout, &config, invitation.as_deref(), with_demo);
     let demo = async {
-        if with_demo && let Err(error) = demo::run(layout, &config).await {
+        if with_demo && let Err(error) = demo::run(layout, &config, invitation.as_deref()).await {
             eprintln!("warning: failed to set up the demo: {error}\n  the service keeps running; its logs are in {}", layout.logs().display());
         }
     };
@@ -171,7 +173,7 @@ fn write_profile(layout: &Layout, ca: &str) -> Result<Config, CliError> {
     Ok(config)
 }
 
-fn announce(layout: &Layout, config: &Config, with_demo: bool) {
+fn announce(layout: &Layout, config: &Config, invitation: Option<&str>, with_demo: bool) {
     let profile = &config.current;
     println!("Wheelhouse is up: {} hosts, endpoint {}, tenant API {}.", layout.host_names().count(), layout.endpoint_url(), layout.api_url());
     println!("  logs      {}", layout.logs().display());
@@ -180,10 +182,14 @@ fn announce(layout: &Layout, config: &Config, with_demo: bool) {
     }
     println!("  console   {}/", layout.api_url());
     println!("  operators kubectl --kubeconfig {} get clusters,hosts -A", layout.system_kubeconfig().display());
+    if let Some(code) = invitation {
+        println!("  sign-up   needs the invitation code {code}");
+    }
     if with_demo {
         println!("  tenants   wheelhouse cluster list");
     } else if config.profiles.get(profile).is_none_or(|profile| profile.api_key.is_empty()) {
-        println!("  tenants   wheelhouse signup --name demo --email you@example.com && wheelhouse cluster create demo --wait");
+        let flag = invitation.map(|code| format!(" --invitation {}", output::quoted(code))).unwrap_or_default();
+        println!("  tenants   wheelhouse signup --name demo --email you@example.com{flag} && wheelhouse cluster create demo --wait");
     } else {
         println!("  tenants   wheelhouse cluster list    (profile {profile})");
     }

@@ -29,6 +29,11 @@ run "defaults" {
   }
 
   assert {
+    condition     = alltrue([for template in aws_launch_template.host : strcontains(base64decode(template.user_data), "OPEN_SIGN_UP='false'\n")])
+    error_message = "Sign-up must need the invitation code by default."
+  }
+
+  assert {
     condition     = aws_lb.service.enable_deletion_protection
     error_message = "Deletion protection must be on by default."
   }

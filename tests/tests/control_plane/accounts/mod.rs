@@ -3,6 +3,7 @@
 mod api;
 mod backups;
 mod cli;
+mod closed;
 mod settings;
 mod up;
 mod versions;

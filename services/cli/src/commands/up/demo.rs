@@ -33,8 +33,8 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 /// Enough for the headers and a pod's name.
 const MAX_RESPONSE_BYTES: u64 = 4096;
 
-pub async fn run(layout: &Layout, config: &Config) -> Result<(), CliError> {
-    let api = account(config).await?;
+pub async fn run(layout: &Layout, config: &Config, invitation: Option<&str>) -> Result<(), CliError> {
+    let api = account(config, invitation).await?;
     if !api.clusters().await?.iter().any(|cluster| cluster.name == NAME) {
         api.create_cluster(&ClusterRequest { name: NAME.into(), ..ClusterRequest::default() }).await?;
     }
@@ -55,14 +55,13 @@ pub async fn run(layout: &Layout, config: &Config) -> Result<(), CliError> {
 }
 
 /// A client for the current profile's account, or for a new one. Ignores the environment, which may point at another service.
-async fn account(config: &Config) -> Result<Api, CliError> {
+async fn account(config: &Config, invitation: Option<&str>) -> Result<Api, CliError> {
     let mut profile = with_lasting_key(config, config.profile(&Overrides::default())?);
     match Api::with_profile(&profile)?.account().await {
         Ok(_) => {}
         Err(error) if error.code() == 401 => {
             profile.api_key.clear();
-            // The tenant API inherits this variable from this process.
-            let body = SignUp { name: NAME.into(), email: "demo@example.com".into(), invitation: std::env::var("WHEELHOUSE_INVITATION").ok() };
+            let body = SignUp { name: NAME.into(), email: "demo@example.com".into(), invitation: invitation.map(str::to_owned) };
             profile.api_key = signup::create(&Api::with_profile(&profile)?, &body).await?.value.api_key.key;
             println!("Signed up as {NAME}. {}", profiles::save(NAME, profile.clone())?.1);
         }

@@ -29,9 +29,12 @@ pub struct Up {
     /// Listen address for the clusters' Kubernetes APIs. Defaults to 127.0.0.1:6443, or to all interfaces with --advertise.
     #[arg(long, value_name = "ADDR")]
     endpoint_listen: Option<SocketAddr>,
-    /// Listen address for the tenant API and the console.
+    /// Listen address for the tenant API and the console. Off loopback, sign-up needs the invitation code that this command prints.
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:7443")]
     pub api_listen: SocketAddr,
+    /// Let every client sign up without an invitation code.
+    #[arg(long)]
+    pub open_sign_up: bool,
     /// Serve the public issuer of service account tokens here, such as 127.0.0.1:7444, with the tenant API's certificate. It becomes part of
     /// the tokens of new clusters, so pass it at every start.
     #[arg(long, value_name = "ADDR")]

@@ -377,7 +377,8 @@ impl Layout {
             ("--base-domain", self.up.base_domain().to_owned()),
             ("--kubeconfig-server", self.kubeconfig_server().to_possible_value().expect("no style is hidden").get_name().to_owned()),
         ];
-        let arguments = arguments.into_iter().flat_map(|(flag, value)| [flag.to_owned(), value]).collect();
+        let mut arguments: Vec<String> = arguments.into_iter().flat_map(|(flag, value)| [flag.to_owned(), value]).collect();
+        arguments.extend(self.up.open_sign_up.then(|| "--open-sign-up".to_owned()));
         Invocation { program: self.binaries.join("wheelhouse-api"), arguments }
     }
 
