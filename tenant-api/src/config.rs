@@ -68,6 +68,9 @@ pub struct Config {
     /// Let every client sign up without a code, unless --invitation is set.
     #[arg(long, env = "WHEELHOUSE_OPEN_SIGN_UP")]
     pub open_sign_up: bool,
+    /// Let the service's first account use every node provider, as `wheelhouse up` does.
+    #[arg(long)]
+    pub trust_first_account: bool,
     /// Maximum sign-ups per hour from one IP address.
     #[arg(long, env = "WHEELHOUSE_SIGNUPS_PER_HOUR", default_value_t = 20)]
     pub signups_per_hour: u32,

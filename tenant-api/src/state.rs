@@ -46,6 +46,7 @@ pub struct Parts {
     pub kubeconfig_server: crate::config::kubeconfig_server::ServerStyle,
     pub base_domain: String,
     pub(crate) sign_up: SignUpPolicy,
+    pub(crate) trusts_first_account: bool,
     /// The base of the clusters' public issuers.
     pub(crate) issuer_url: Option<String>,
     versions_as_of: Option<jiff::civil::Date>,
@@ -95,6 +96,7 @@ impl App {
             internal_endpoint: config.internal_endpoint.clone().unwrap_or_else(|| config.endpoint.clone()),
             kubeconfig_server: config.kubeconfig_server,
             base_domain: config.base_domain.clone(),
+            trusts_first_account: config.trust_first_account,
             issuer_url: config.issuer.issuer_url.clone(),
             versions_as_of: config.versions_as_of,
             requests: Buckets::new(rate, rate * 10.0),

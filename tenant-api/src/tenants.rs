@@ -72,6 +72,7 @@ pub async fn make(app: &App, from: IpAddr, invitation: &Invitation, request: Sig
     match furnish(app, &tenant, draw).await {
         Ok(key) => {
             crate::record::logged_in(&id, &format!("key:{}", key.id), &[], &key.id);
+            crate::nodes::grants::note_sign_up(app).await;
             Ok(Welcome { tenant: public(&tenant), key })
         }
         Err(error) => {

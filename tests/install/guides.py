@@ -111,6 +111,10 @@ class Fixtures(contextlib.ExitStack):
     def cluster(self) -> None:
         self.shell.run("wheelhouse cluster create shop --wait && wheelhouse cluster kubeconfig shop --save")
 
+    def local(self) -> None:
+        account = json.loads(self.shell.run("wheelhouse account show -o json"))["id"]
+        self.shell.run(f"wheelhouse tenant allow {account} local --kubeconfig ../.wheelhouse/system.kubeconfig")
+
     def provider(self) -> None:
         """oidc-provider, and a browser in which a member of `developers` logs in."""
         account = json.loads(self.shell.run("wheelhouse account show -o json"))["id"]

@@ -562,6 +562,7 @@ fn a_person_uses_the_console() {
         "apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": {"name": "node-groups-ec2", "namespace": "wheelhouse-system"},
         "spec": {"holderIdentity": "test", "renewTime": "2100-01-01T00:00:00.000000Z"},
     }));
+    tenant.run(&["tenant", "allow", "all", "ec2", "--kubeconfig", &service.operator().path().to_string_lossy()]).ok();
     let artefacts = artefacts();
     std::fs::create_dir_all(&artefacts).expect("a folder for the screenshots");
     let modules = Command::new("../tools/browser").stderr(Stdio::inherit()).output().expect("tools/browser runs");

@@ -36,6 +36,7 @@ pub mod offer;
 pub mod parse;
 mod paths;
 mod problem;
+pub mod provider_grants;
 mod query;
 pub mod releases;
 pub mod scaling;

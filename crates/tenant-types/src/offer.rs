@@ -5,6 +5,7 @@ use utoipa::ToSchema;
 use wheelhouse_kinds::fleet::{Annotation, annotations};
 
 use crate::foreign;
+use crate::provider_grants::Grants;
 
 /// A provider's Lease has this prefix before the provider's name.
 pub const LEASE_PREFIX: &str = "node-groups-";
@@ -51,7 +52,7 @@ pub struct MachineType {
 pub struct Registration {
     /// What those tenants see.
     pub offer: Offer,
-    /// Tenant IDs. Empty for all tenants.
+    /// Tenant IDs. If it is empty, the operator's grants decide.
     pub tenants: Vec<String>,
 }
 
@@ -88,7 +89,10 @@ impl Registration {
     }
 
     /// Whether the tenant may see the provider and get new machines from it.
-    pub fn admits(&self, tenant: &str) -> bool {
-        self.tenants.is_empty() || self.tenants.iter().any(|admitted| admitted == tenant)
+    pub fn admits(&self, tenant: &str, grants: &Grants) -> bool {
+        if self.tenants.is_empty() {
+            return grants.entry_for(tenant, &self.offer.name).is_some();
+        }
+        self.tenants.iter().any(|admitted| admitted == tenant)
     }
 }

@@ -7,7 +7,7 @@ use wheelhouse_kinds::fleet::account_settings::PLURAL as SETTINGS;
 use wheelhouse_kinds::fleet::cluster::{ClusterSpec, DEFAULT_REPLICAS, FINALIZER, Member};
 use wheelhouse_kinds::fleet::level::{self, ServiceLevel};
 use wheelhouse_kinds::fleet::{Cluster, GROUP, Object, SYSTEM_NAMESPACE, audit_policy, destinations, meter, notification};
-use wheelhouse_tenant_types::agent_offer;
+use wheelhouse_tenant_types::{agent_offer, provider_grants};
 
 use crate::names::{
     CLUSTER_ADMINS_GROUP, HOSTS_GROUP, NODE_BOOTSTRAPPERS_GROUP, NODE_GROUP_ACCESS_NAMESPACE, NODE_GROUPS_USER, OPERATORS_GROUP, SERVICE_SETTINGS,
@@ -131,6 +131,7 @@ pub fn system_cluster() -> Vec<Wanted> {
                 {"apiGroups": [GROUP], "resources": ["nodegroups"], "verbs": ["get", "list", "watch", "patch", "update"]},
                 {"apiGroups": [GROUP], "resources": ["nodegroups/status"], "verbs": ["get", "patch", "update"]},
                 {"apiGroups": [GROUP], "resources": ["clusters"], "verbs": ["get", "list", "watch"]},
+                {"apiGroups": [""], "resources": ["configmaps"], "resourceNames": [provider_grants::NAME], "verbs": ["get"]},
             ]),
         ),
         binding(NODE_GROUPS_USER, NODE_GROUPS_USER, user(NODE_GROUPS_USER)),
@@ -189,6 +190,7 @@ pub fn system_cluster() -> Vec<Wanted> {
                 {"apiGroups": [""], "resources": ["secrets"], "verbs": ["get"]},
                 {"apiGroups": [""], "resources": ["configmaps"], "resourceNames": [agent_offer::NAME], "verbs": ["get"]},
                 {"apiGroups": [""], "resources": ["configmaps"], "resourceNames": [level::NAME], "verbs": ["get"]},
+                {"apiGroups": [""], "resources": ["configmaps"], "resourceNames": [provider_grants::NAME], "verbs": ["get", "update"]},
                 {"apiGroups": ["coordination.k8s.io"], "resources": ["leases"], "verbs": ["get", "list"]},
                 {"apiGroups": [""], "resources": ["users", "groups"], "verbs": ["impersonate"]},
                 {"apiGroups": ["rbac.authorization.k8s.io"], "resources": ["rolebindings"], "verbs": ["get", "create"]},

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use wheelhouse_apiserver::{InProcess, bootstrap as kubernetes};
 use wheelhouse_backup::{Restorer, has_first_objects, purge};
 use wheelhouse_base::{Backoff, Clock, Revision, SystemClock, Term};
-use wheelhouse_client::{Client, ClientError, Identity, PatchKind};
+use wheelhouse_client::{Client, ClientError, Identity, ListOptions, PatchKind};
 use wheelhouse_controllers::account_token::TokenController;
 use wheelhouse_controllers::effects::{CertificateEffects, EffectHandler, NoEffects};
 use wheelhouse_controllers::feed::Consumer;
@@ -30,7 +30,7 @@ use wheelhouse_kinds::fleet::cluster::Member;
 use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
 use wheelhouse_kinds::fleet::cluster::settings::table::{HPA_SYNC_PERIOD, IPV6_CIDRS, POD_ENCRYPTION, SCHEDULER_SCORING};
 use wheelhouse_kinds::fleet::level::ServiceLevel;
-use wheelhouse_kinds::fleet::{Cluster, GROUP, SYSTEM_NAMESPACE, VERSION};
+use wheelhouse_kinds::fleet::{Cluster, GROUP, NodeGroup, SYSTEM_NAMESPACE, VERSION};
 use wheelhouse_kinds::reconciler::AnyReconciler;
 use wheelhouse_kinds::time::micro_time;
 use wheelhouse_kinds::view::View;
@@ -40,6 +40,7 @@ use wheelhouse_runtime::watchdog::{Failure, Reported, Subject, panic_message};
 use wheelhouse_scheduler::{Scheduler, SchedulerMetrics};
 use wheelhouse_schema::Minor;
 use wheelhouse_store::Store;
+use wheelhouse_tenant_types::provider_grants::{self, Grants};
 
 use crate::host::Host;
 use crate::limited_signing::LimitedSigning;
@@ -320,6 +321,7 @@ impl LeaderContext {
         let is_new = !has_first_objects(&self.replica.store.snapshot(), &self.replica.id.cluster);
         ensure_all(&client, fleet::system_cluster()).await?;
         ensure_all(&client, vec![fleet::level(if is_new { ServiceLevel::NEWEST } else { ServiceLevel::OLDEST })]).await?;
+        ensure_provider_grants(&client).await?;
         // The keys before the Cluster: the fleet would make new ones for a cluster without.
         let bundle = self.wrapped_bundle()?;
         ensure(&client, ("", "v1", "secrets"), SYSTEM_NAMESPACE, &bundle).await?;
@@ -436,6 +438,16 @@ impl LeaderContext {
             consumers: Vec::new(),
         }
     }
+}
+
+/// Creates the record once, so that groups from before it keep their provider, and later ones gain nothing by existing.
+async fn ensure_provider_grants(client: &Client) -> Result<(), FirstObjectsError> {
+    let failed = |source| FirstObjectsError::Object { name: format!("configmaps {}", provider_grants::NAME), source };
+    if client.api("", "v1", "configmaps", SYSTEM_NAMESPACE).find::<Value>(provider_grants::NAME).await.map_err(failed)?.is_some() {
+        return Ok(());
+    }
+    let groups: Vec<NodeGroup> = client.api(GROUP, VERSION, "nodegroups", "").items(&ListOptions::default()).await.map_err(failed)?;
+    ensure(client, ("", "v1", "configmaps"), SYSTEM_NAMESPACE, &Grants::of_groups(&groups).record()).await
 }
 
 async fn ensure_all(client: &Client, objects: Vec<Wanted>) -> Result<(), FirstObjectsError> {

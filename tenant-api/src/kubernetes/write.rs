@@ -293,7 +293,8 @@ fn changed_settings(result: &Value, current: &Value) -> SettingValues {
 async fn check_machines(call: &Call, object: &Value, current: &Value) -> Result<(), Problem> {
     let (new, old) = (&object["spec"], &current["spec"]);
     let cluster = old["clusterRef"].as_str().or(new["clusterRef"].as_str()).unwrap_or_default();
-    if new["instanceTypes"] != old["instanceTypes"] || new["image"] != old["image"] {
+    let is_new_group = current.is_null() && new["clusterRef"].is_string();
+    if is_new_group || new["instanceTypes"] != old["instanceTypes"] || new["image"] != old["image"] {
         let provider = old["provider"].as_str().or(new["provider"].as_str()).unwrap_or_default();
         let types: Vec<String> = serde_json::from_value(new["instanceTypes"].clone()).unwrap_or_default();
         crate::nodes::providers::check(&call.app, &call.caller, provider, &types, new["image"].as_str().unwrap_or_default()).await?;

@@ -9,6 +9,7 @@ use wheelhouse_kinds::fleet::SYSTEM_NAMESPACE;
 use wheelhouse_kinds::fleet::node_group::{Provider, ProviderKind};
 use wheelhouse_tenant_types::offer::{self, Offer, Offers, Registration};
 
+use super::grants;
 use crate::auth::Caller;
 use crate::problem::Problem;
 use crate::state::App;
@@ -16,36 +17,44 @@ use crate::state::App;
 /// A controller renews its Lease every 2 s. The rest allows for a restart and for clock skew.
 const MAX_LEASE_AGE_SECONDS: i64 = 120;
 
-/// The caller's providers that have a running controller. If the Leases cannot be read, `ec2` and
+/// The caller's providers that have a running controller. If they cannot be read, `ec2` and
 /// `local` count as running, so that a failed read does not block users.
 pub async fn running(app: &App, caller: &Caller) -> Vec<Offer> {
-    let Ok(registered) = registered(app, caller).await else {
+    let Ok((registered, grants)) = tokio::try_join!(registered(app), grants::current(app)) else {
         return Provider::ALL.iter().map(|name| Registration::new(name, Vec::new()).offer).collect();
     };
-    registered.into_iter().filter_map(|(offer, lease)| is_held(lease, app.now()).then_some(offer)).collect()
+    let admitted = registered.into_iter().filter(|(registration, _)| registration.admits(caller.id(), &grants));
+    admitted.filter_map(|(registration, lease)| is_held(lease, app.now()).then_some(registration.offer)).collect()
 }
 
-/// Checks what a request asks of a named provider, whose controller may be down for the moment.
+/// Checks what a request asks of a provider, whose controller may be down for the moment. An empty name is the default provider.
 /// Another tenant's provider looks like a missing one.
 pub(crate) async fn check(app: &App, caller: &Caller, provider: &str, types: &[String], image: &str) -> Result<(), Problem> {
-    if Provider::ALL.contains(&provider) || ProviderKind::of(provider).is_none() {
+    let provider = if provider.is_empty() { Provider::default().as_str() } else { provider };
+    if ProviderKind::of(provider).is_none() {
         return Ok(());
     }
-    let registered = registered(app, caller).await.map_err(|error| Problem::from_client("provider", provider, &error))?;
-    let found = registered.iter().find(|(offer, _)| offer.name == provider);
-    let (offer, _) = found.ok_or_else(|| Problem::invalid("provider", "must be one that `wheelhouse node-group providers` lists"))?;
-    offer.check(types, image).map_err(|(field, rule)| Problem::invalid(field, rule))
+    let failed = |error| Problem::from_client("provider", provider, &error);
+    let refused = || Problem::invalid("provider", "must be one that `wheelhouse node-group providers` lists; ask the operator for others");
+    let registered = registered(app).await.map_err(failed)?;
+    let Some((registration, _)) = registered.iter().find(|(registration, _)| registration.offer.name == provider) else {
+        // Such a group waits for its controller, which checks the account itself.
+        return if Provider::ALL.contains(&provider) { Ok(()) } else { Err(refused()) };
+    };
+    if !registration.admits(caller.id(), &grants::current(app).await.map_err(failed)?) {
+        return Err(refused());
+    }
+    registration.offer.check(types, image).map_err(|(field, rule)| Problem::invalid(field, rule))
 }
 
-async fn registered(app: &App, caller: &Caller) -> Result<Vec<(Offer, Lease)>, ClientError> {
+async fn registered(app: &App) -> Result<Vec<(Registration, Lease)>, ClientError> {
     let leases: Vec<Lease> = app.system.api("coordination.k8s.io", "v1", "leases", SYSTEM_NAMESPACE).items(&ListOptions::default()).await?;
-    let offered = |lease: Lease| Some((registration(&lease).filter(|found| found.admits(caller.id()))?.offer, lease));
-    Ok(leases.into_iter().filter_map(offered).collect())
+    Ok(leases.into_iter().filter_map(|lease| Some((registration(&lease)?, lease))).collect())
 }
 
 fn registration(lease: &Lease) -> Option<Registration> {
     let name = lease.metadata.name.as_deref()?.strip_prefix(offer::LEASE_PREFIX)?;
-    // These serve every tenant, and list no types or images.
+    // These list no tenants, types or images.
     if Provider::ALL.contains(&name) {
         return Some(Registration::new(name, Vec::new()));
     }

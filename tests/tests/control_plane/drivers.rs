@@ -76,6 +76,8 @@ fn only_its_tenant_creates_rolls_and_deletes_a_drivers_group() {
     stranger.run(&["cluster", "create", "shop"]).ok();
     until("the provider is listed", SOON, || owner.run(&["node-group", "providers"]).ok().contains("small (2 CPUs, 4 GiB)").then_some(()));
     assert!(!stranger.run(&["node-group", "providers"]).ok().contains("driver.lab"));
+    let allow = format!("tenant allow all driver.lab --kubeconfig {}", service.operator().path().display());
+    owner.cli(&allow).assert_refused("serves only its --tenants");
     for (tenant, provider, rule) in
         [(&owner, "driver.lab", "must be among small"), (&owner, "ec2.none", "providers` lists"), (&stranger, "driver.lab", "providers` lists")]
     {

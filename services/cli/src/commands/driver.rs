@@ -38,7 +38,7 @@ pub struct Run {
     /// Kubeconfig from `wheelhouse-host credentials node-groups`. Reloaded when it changes.
     #[arg(long, value_name = "FILE")]
     kubeconfig: PathBuf,
-    /// IDs of the tenants that may use this provider. Defaults to all tenants.
+    /// IDs of the only tenants that may use this provider. Without it, `wheelhouse tenant allow` names them.
     #[arg(long, value_delimiter = ',', value_name = "ID,…")]
     tenants: Vec<String>,
     /// URL from which machines download `wheelhouse-node`. Defaults to the service's own agent.

@@ -35,6 +35,7 @@ pub mod notification;
 pub mod paths;
 pub mod profile;
 pub mod provider;
+pub mod provider_grants;
 pub mod signup;
 pub mod tenant;
 pub mod token;

@@ -95,7 +95,7 @@ pub async fn run(connection: &Connection, output: Output, command: NodeGroup) ->
         }
         NodeGroup::Providers => {
             let offers = api.providers().await?;
-            output::list(output, &offers.items, &PROVIDERS, "No provider is running. Ask the operator to start one.");
+            output::list(output, &offers.items, &PROVIDERS, "No provider is available to this account. Ask the operator for one.");
         }
         NodeGroup::Discard { cluster, name, instance, yes } => {
             let effect = format!("This terminates machine {instance} and erases its volumes, including deleted ones.");

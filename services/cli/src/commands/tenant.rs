@@ -1,15 +1,17 @@
-//! `wheelhouse tenant …`: quotas, suspension and account recovery for operators, directly on the system control plane.
+//! `wheelhouse tenant …`: quotas, node providers, suspension and account recovery for operators, directly on the system control plane.
 
 use clap::builder::NonEmptyStringValueParser;
 use serde_json::{Value, json};
 use wheelhouse_client::{Api, ClientError, ListOptions, PatchKind};
 use wheelhouse_kinds::fleet::tenant::Quota;
 use wheelhouse_kinds::fleet::{GROUP, VERSION, tenant_namespace};
-use wheelhouse_tenant_api::api_keys;
 use wheelhouse_tenant_api::auth::NewKey;
 use wheelhouse_tenant_api::draw::Draw;
+use wheelhouse_tenant_api::{api_keys, grants};
+use wheelhouse_tenant_types::provider_grants::ALL;
 
 use super::host::refused;
+use super::provider_grants::{self, Grant};
 use crate::args::Output;
 use crate::error::CliError;
 use crate::output::{self, since, text};
@@ -38,6 +40,12 @@ pub enum Command {
         #[arg(long, value_name = "N")]
         nodes: Option<u32>,
     },
+    /// List which tenants may use which node providers.
+    Providers,
+    /// Let a tenant use a node provider. With `local`, the tenant can read and change all of the service's files.
+    Allow(Grant),
+    /// Undo `allow`. The tenant keeps its machines, and gets no new ones.
+    Disallow(Grant),
     /// Stop all clusters and node groups of a tenant, and refuse its API calls. Its data is kept.
     Suspend(Id),
     /// Undo `suspend`. Clusters that the tenant suspended itself stay suspended.
@@ -92,6 +100,20 @@ pub async fn run(system: &System, output: Output, command: Command) -> Result<()
             let [clusters, nodes] =
                 [(clusters, "cluster"), (nodes, "node")].map(|(count, noun)| format!("{count} {noun}{}", if count == 1 { "" } else { "s" }));
             output::result(output, &tenant, &format!("Tenant {id} may have {clusters} and {nodes}."));
+        }
+        Command::Providers => provider_grants::list(&client, output).await?,
+        Command::Allow(grant) => {
+            if grant.id != ALL {
+                get(&tenants, &grant.id).await?;
+            }
+            provider_grants::allow(&client, output, grant).await?;
+        }
+        Command::Disallow(grant) => {
+            // The entries of a deleted tenant can still be removed.
+            if grant.id != ALL && !grants::read(&client).await.map_err(refused)?.accounts.contains_key(&grant.id) {
+                get(&tenants, &grant.id).await?;
+            }
+            provider_grants::disallow(&client, output, grant).await?;
         }
         Command::Suspend(Id { id }) => {
             let tenant = change(&tenants, &id, json!({"suspended": true})).await?;

@@ -23,6 +23,7 @@ mod sign_up;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use wheelhouse_tenant_api::grants;
 use wheelhouse_tenant_client::{Api, Config, Profile};
 
 use crate::error::CliError;
@@ -67,6 +68,7 @@ async fn serve(layout: &Layout, children: &mut Children, new_hosts: &[String], w
     children.during_start(wait_ready(layout, &ca)).await?;
     children.during_start(new_hosts::wait(layout, new_hosts)).await?;
     children.during_start(raise_level(layout)).await?;
+    children.during_start(trust_first_account(layout)).await?;
     if layout.has_taken_over() {
         profiles::trust_recovered_service(&layout.api_url(), &ca).await?;
     }
@@ -115,6 +117,14 @@ async fn start(layout: &Layout, children: &mut Children) -> Result<(), CliError>
 async fn raise_level(layout: &Layout) -> Result<(), CliError> {
     if let Err(error) = super::level::raise_unless_held(&layout.system()?).await {
         output::warn(&error.to_string());
+    }
+    Ok(())
+}
+
+/// For data that has accounts and no grants. The tenant API does the same at a sign-up.
+async fn trust_first_account(layout: &Layout) -> Result<(), CliError> {
+    if let Err(error) = grants::trust_first_account(&layout.system()?).await {
+        output::warn(&format!("failed to give the first account its node providers: {error}"));
     }
     Ok(())
 }
@@ -194,7 +204,10 @@ fn announce(layout: &Layout, config: &Config, invitation: Option<&str>, with_dem
         println!("  tenants   wheelhouse cluster list    (profile {profile})");
     }
     match layout.nodes_command() {
-        Ok(_) => println!("  nodes     wheelhouse node-group create CLUSTER NAME --provider local --desired 2"),
+        Ok(_) => {
+            println!("  nodes     wheelhouse node-group create CLUSTER NAME --provider local --desired 2");
+            println!("            accounts after the first need `wheelhouse tenant allow ID local`");
+        }
         Err(why) => println!("  nodes     {why}; join other machines with `wheelhouse node-token create CLUSTER`"),
     }
     if let Some(advice) = layout.join_advice() {

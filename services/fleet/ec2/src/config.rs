@@ -33,7 +33,7 @@ pub struct Scope {
     /// Serve the provider ec2.NAME instead of ec2: another account, region or architecture.
     #[arg(long, value_parser = name)]
     pub name: Option<String>,
-    /// IDs of the tenants that may use this provider. Defaults to all tenants.
+    /// IDs of the only tenants that may use this provider. Without it, `wheelhouse tenant allow` names them.
     #[arg(long, value_delimiter = ',', value_name = "ID,…", requires = "name")]
     pub tenants: Vec<String>,
     /// IAM instance profile of new instances. Every tenant of this provider gets its permissions.

@@ -228,7 +228,7 @@ impl Controller {
         memory: &mut Memory,
         launch: &Launch,
     ) -> Result<Result<String, ProviderError>, Cut> {
-        if let Err(refusal) = self.admit(group, owner) {
+        if let Err(refusal) = self.admit(group, owner).await {
             return Ok(Err(refusal));
         }
         let join = if self.provider.needs_token() { Some(self.token(group, cluster.ok_or(Cut::Failed)?, memory).await?) } else { None };
@@ -236,9 +236,10 @@ impl Controller {
     }
 
     /// Repeats the tenant API's check, because the operator may have changed the offer since.
-    fn admit(&self, group: &NodeGroup, owner: &Owner) -> Result<(), ProviderError> {
+    async fn admit(&self, group: &NodeGroup, owner: &Owner) -> Result<(), ProviderError> {
         let registration = self.provider.registration();
-        if !registration.admits(&owner.tenant) {
+        let unread = |error| ProviderError::Unavailable(format!("failed to read which accounts may use the provider: {error}"));
+        if !registration.admits(&owner.tenant, &self.records.grants().await.map_err(unread)?) {
             return Err(ProviderError::NotAllowed(format!("provider {} is not available to this account; ask the operator", group.spec.provider)));
         }
         let checked = registration.offer.check(&group.spec.instance_types, &group.spec.image);
@@ -254,7 +255,7 @@ impl Controller {
         fingerprint: &str,
     ) -> Result<(), Cut> {
         let Some(cluster) = cluster else { return Err(Cut::Failed) };
-        self.admit(group, owner).map_err(|error| self.trouble(memory, &error))?;
+        self.admit(group, owner).await.map_err(|error| self.trouble(memory, &error))?;
         let join = self.token(group, cluster, memory).await?;
         let id = self.provider.prepare(owner, &group.spec, &join).await.map_err(|error| self.trouble(memory, &error))?;
         let (token, expires) = (join.token_id().to_owned(), Some(api_time(join.expires)));

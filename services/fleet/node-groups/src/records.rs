@@ -9,6 +9,7 @@ use wheelhouse_client::{Api, Client, ClientError, ListOptions, PatchKind};
 use wheelhouse_kinds::fleet::node_group::{FINALIZER, NodeGroupStatus};
 use wheelhouse_kinds::fleet::{self, NodeGroup};
 use wheelhouse_kinds::view::Key;
+use wheelhouse_tenant_types::provider_grants::{self, Grants};
 
 /// Objects per page of a list.
 const PAGE: u32 = 500;
@@ -24,6 +25,8 @@ pub trait Records: Send + Sync + 'static {
     async fn write_status(&self, group: &NodeGroup, status: &NodeGroupStatus) -> Result<(), ClientError>;
     /// Puts the finalizer on or takes it off, on the same condition.
     async fn hold(&self, group: &NodeGroup, on: bool) -> Result<(), ClientError>;
+    /// Which accounts may use which providers.
+    async fn grants(&self) -> Result<Grants, ClientError>;
 }
 
 /// Through the API.
@@ -95,5 +98,10 @@ impl Records for SystemRecords {
         }
         let patch = json!({"metadata": {"resourceVersion": group.metadata.resource_version, "finalizers": finalizers}});
         self.groups(group.namespace()).patch::<Value>(group.name(), "", PatchKind::Merge, "", &patch).await.map(drop)
+    }
+
+    async fn grants(&self) -> Result<Grants, ClientError> {
+        let record = self.system.api("", "v1", "configmaps", fleet::SYSTEM_NAMESPACE).get(provider_grants::NAME).await?;
+        Ok(Grants::of(Some(&record)))
     }
 }

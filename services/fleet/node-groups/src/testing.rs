@@ -14,6 +14,7 @@ use wheelhouse_kinds::kind::TypedKind;
 use wheelhouse_kinds::plan::EventNote;
 use wheelhouse_kinds::view::Key;
 use wheelhouse_meta::Status;
+use wheelhouse_tenant_types::provider_grants::{ALL, Grants};
 use wheelhouse_tenant_types::consent::{self, Request};
 
 use crate::cluster::{Clusters, Join, TenantCluster};
@@ -117,6 +118,13 @@ impl Records for MemoryRecords {
 
     async fn hold(&self, group: &NodeGroup, on: bool) -> Result<(), ClientError> {
         self.write(group, |group| group.metadata.finalizers = on.then(|| vec![FINALIZER.to_owned()]))
+    }
+
+    /// Every account may use every provider.
+    async fn grants(&self) -> Result<Grants, ClientError> {
+        let mut grants = Grants::default();
+        grants.allow(ALL, ALL);
+        Ok(grants)
     }
 }
 

@@ -1,7 +1,9 @@
 //! What a service refuses until its operator opens it.
 
 use serde_json::json;
-use wheelhouse_tests::{Ran, Service};
+use wheelhouse_tests::{Ran, Request, Service, Tenant, can_run, string, until};
+
+use crate::service::SOON;
 
 fn sign_up(service: &Service, name: &str, flags: &str) -> Ran {
     service.visitor(name).cli(format!("signup --name {name} --email {name}@example.com {flags}").trim())
@@ -32,4 +34,70 @@ fn a_published_service_needs_its_generated_code_until_it_is_opened() {
     service.stop();
     service.up_with(&["--open-sign-up"]);
     sign_up(&service, "stranger", "").ok();
+}
+
+/// `wheelhouse tenant …` as the operator.
+fn operate(service: &Service, line: &str) -> Ran {
+    service.visitor("operator").cli(&format!("tenant {line} --kubeconfig {}", service.operator().path().display()))
+}
+
+fn id_of(tenant: &Tenant) -> String {
+    string(&tenant.json("whoami")["id"])
+}
+
+fn has_local(tenant: &Tenant) -> bool {
+    tenant.cli("node-group providers -o name").ok().contains("local")
+}
+
+#[test]
+fn only_the_first_account_and_named_ones_get_local_machines() {
+    if !can_run() {
+        return;
+    }
+    let service = Service::start();
+    let [first, second, third] = ["first", "second", "third"].map(|name| service.tenant(name));
+    until("the first account has the provider", SOON, || has_local(&first).then_some(()));
+    assert_eq!([has_local(&second), has_local(&third)], [false, false]);
+    second.cli("cluster create shop --wait").ok();
+    let create = "node-group create shop pool --provider local --desired 0";
+    second.cli(create).assert_refused("ask the operator");
+
+    let id = id_of(&second);
+    operate(&service, "allow nobody local").assert_refused("no tenant has the ID");
+    operate(&service, &format!("allow {id} local")).ok();
+    assert_eq!([has_local(&second), has_local(&third)], [true, false]);
+    second.cli(create).ok();
+
+    operate(&service, &format!("disallow {id} local")).ok();
+    second.cli("node-group scale shop pool --desired 1").ok();
+    let group = || second.json("node-group get shop pool").to_string();
+    until("the controller refuses a machine", SOON, || group().contains("not available to this account").then_some(()));
+    second.cli("node-group scale shop pool --desired 0").ok();
+
+    assert_eq!(first.api().send(&Request::new("DELETE", "/v1/tenants/me", "")).status, 202);
+    assert!(!has_local(&second), "the second account does not become the first");
+    operate(&service, "allow all local").ok();
+    assert!(has_local(&third));
+    operate(&service, &format!("disallow {id} local")).assert_refused("tenant disallow all local");
+}
+
+#[test]
+fn a_service_without_a_record_of_grants_leaves_accounts_the_providers_of_their_groups() {
+    let mut service = Service::start();
+    let [_first, second, third] = ["first", "second", "third"].map(|name| service.tenant(name));
+    let create_group = |tenant: &Tenant| {
+        tenant.cli("cluster create shop").ok();
+        tenant.cli("node-group create shop pool --instance-types m7i.large --desired 0").ok();
+    };
+    create_group(&second);
+    service.operator().run(&["-n", "wheelhouse-system", "delete", "configmap", "provider-grants"]).ok();
+    service.stop();
+    service.up();
+    create_group(&third);
+    service.stop();
+    service.up();
+    let grants = operate(&service, "providers -o json").json();
+    let of_ec2: Vec<_> = grants["items"].as_array().expect("a list").iter().filter(|grant| grant["provider"] == "ec2").collect();
+    assert_eq!(of_ec2, [&json!({"id": id_of(&second), "provider": "ec2"})], "a later group grants nothing");
+    assert_eq!(grants["items"].as_array().map(Vec::len), Some(2), "one account is the first: {grants}");
 }

@@ -11,13 +11,15 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use wheelhouse_client::{Client, ClientError, ListOptions, kubeconfig};
 use wheelhouse_kinds::fleet::node_group::NODE_LABEL;
+use wheelhouse_tenant_api::grants;
 use wheelhouse_tenant_client::{Api, Config, Overrides, Profile};
+use wheelhouse_tenant_types::provider_grants::Grants;
 use wheelhouse_tenant_types::{ClusterRequest, NodeGroupPatch, NodeGroupRequest, SignUp, parse};
 
 use super::layout::Layout;
 use super::{LOOK, START_LIMIT};
 use crate::commands::login::account::account_of;
-use crate::commands::{cluster, node_group, signup};
+use crate::commands::{cluster, host, node_group, signup};
 use crate::error::CliError;
 use crate::{output, profiles, retry, server_name};
 
@@ -81,6 +83,14 @@ fn with_lasting_key(config: &Config, profile: Profile) -> Profile {
 /// Returns a sentence about the result.
 async fn add_node_and_pods(layout: &Layout, api: &Api, kubeconfig: &str) -> Result<String, CliError> {
     if !api.node_groups(NAME).await?.iter().any(|group| group.name == "local") {
+        // The demo's account is the operator's own, but not always the first.
+        let account = api.account().await?.value.id;
+        let allow = |grants: &mut Grants| {
+            if grants.entry_for(&account, "local").is_none() {
+                grants.allow(&account, "local");
+            }
+        };
+        grants::change(&layout.system()?, allow).await.map_err(host::refused)?;
         let settings = NodeGroupPatch { desired: Some(1), max: Some(5), ..NodeGroupPatch::default() };
         api.create_node_group(NAME, &NodeGroupRequest { name: "local".into(), provider: Some("local".into()), settings }).await?;
     }

@@ -378,6 +378,7 @@ impl Layout {
             ("--kubeconfig-server", self.kubeconfig_server().to_possible_value().expect("no style is hidden").get_name().to_owned()),
         ];
         let mut arguments: Vec<String> = arguments.into_iter().flat_map(|(flag, value)| [flag.to_owned(), value]).collect();
+        arguments.push("--trust-first-account".to_owned());
         arguments.extend(self.up.open_sign_up.then(|| "--open-sign-up".to_owned()));
         Invocation { program: self.binaries.join("wheelhouse-api"), arguments }
     }

@@ -37,7 +37,7 @@ pub struct Options {
     pub provider: String,
     /// The service's identity.
     pub identity: String,
-    /// IDs of the tenants that may use it. Empty for all.
+    /// IDs of the tenants that may use it. If it is empty, the operator's grants decide.
     pub tenants: Vec<String>,
     /// Empty if machines download the agent from the service.
     pub node_binary_url: String,
