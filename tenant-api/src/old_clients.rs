@@ -4,8 +4,8 @@
 //! to 0.2.0, and those releases replace a cluster whose Kubernetes version has changed.
 
 use axum::extract::Request;
-use axum::http::StatusCode;
 use axum::http::header::USER_AGENT;
+use axum::http::{HeaderMap, StatusCode};
 use axum::middleware::Next;
 use axum::response::Response;
 use wheelhouse_base::release::Release;
@@ -19,6 +19,15 @@ const PROVIDER: &str = "terraform-provider-wheelhouse";
 pub async fn refuse(request: Request, next: Next) -> Result<Response, Problem> {
     check(request.headers().get(USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default())?;
     Ok(next.run(request).await)
+}
+
+/// Removes the cluster's path from a server URL, or from the one in a kubeconfig, for a CLI without a version. Its `--by-path` would add a second.
+pub(crate) fn adapt_server_url(headers: &HeaderMap, text: &mut String) {
+    if headers.get(USER_AGENT).is_some_and(|agent| agent == CLI)
+        && let Some((before, id)) = text.split_once("/clusters/c-")
+    {
+        *text = format!("{before}{}", id.trim_start_matches(|c: char| c.is_ascii_alphanumeric()));
+    }
 }
 
 /// Fails with 400, because old providers act on other codes: they take a 404 for a deleted object, and a 409 for a taken name.
@@ -51,6 +60,16 @@ mod tests {
             let problem = check(user_agent).unwrap_err();
             let expected = format!("{named} is too old for this service, which needs {oldest} or later; install release {newest} of it");
             assert_eq!((problem.status.as_u16(), problem.detail), (400, expected));
+        }
+    }
+
+    #[test]
+    fn only_a_cli_without_a_version_gets_a_url_without_the_path() {
+        let issued = "server: \"https://a:6443/clusters/c-abcdefg234\"\n";
+        for (user_agent, expected) in [("wheelhouse-cli", "server: \"https://a:6443\"\n"), ("wheelhouse-cli/0.6.0", issued), ("curl/8", issued)] {
+            let mut text = issued.to_owned();
+            adapt_server_url(&HeaderMap::from_iter([(USER_AGENT, user_agent.parse().unwrap())]), &mut text);
+            assert_eq!(text, expected, "{user_agent}");
         }
     }
 

@@ -60,7 +60,7 @@ def terraform(service: Service) -> None:
 def kubectl(service: Service) -> None:
     """With one URL, the first cluster's cached discovery would hide the second one's kind."""
     for cluster, credentials in (("staging", "--certificate"), ("production", "--exec")):
-        service.create_cluster(cluster, "--by-path", credentials)
+        service.create_cluster(cluster, credentials)
         service.apply(definition(f"{cluster}.example.com", "Backup"), cluster=cluster)
         service.wait_for_definitions(cluster)
         service.kubectl(f"--kubeconfig={cluster}.kubeconfig get backups")

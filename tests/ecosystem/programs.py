@@ -32,7 +32,7 @@ PROGRAMS = {
     "javascript": Program(clients.javascript, "javascript-client", "@kubernetes/client-node", f"An informer {_WATCH}"),
     "ruby": Program(clients.ruby, "", "ruby-kubeclient", f"A watch {_WATCH}"),
     "rust": Program(clients.rust, "rust-client", "kube", f"A watcher {_WATCH}"),
-    "kubectl": Program(clients.kubectl, "", "kubernetes-client", "Tells apart two clusters at one address, with `--by-path`", Address.SHARED),
+    "kubectl": Program(clients.kubectl, "", "kubernetes-client", "Tells apart two clusters at one address", Address.SHARED),
     "ansible": Program(clients.ansible, "ansible", "ansible", "Applies a Deployment, finds no change, scales and deletes it"),
     "terraform": Program(
         clients.terraform,
@@ -45,7 +45,7 @@ PROGRAMS = {
         workloads.spark, "spark", "pyspark", "A driver in a pod starts executors in pods, which compute a sum. Each requests 0.1 cores", needs_root=True
     ),
     "argo-cd": _operator(
-        argo_cd.run, "Syncs, prunes and heals in two clusters at one address, with `--by-path`", "argocd redis", Address.ADVERTISED, "argocd-cli"
+        argo_cd.run, "Syncs, prunes and heals in two clusters at one address", "argocd redis", Address.ADVERTISED, "argocd-cli"
     ),
     "kube-state-metrics": _operator(kube_state_metrics.run, "Watches its default kinds without an error, and reports changes"),
     "tekton": _operator(tekton.run, "Passes a result through a pipeline of two pods. Its webhooks default, deny and convert"),

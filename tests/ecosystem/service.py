@@ -26,7 +26,7 @@ class Address(Enum):
     """Where the clusters are served: the listen address, and more flags of `wheelhouse up`."""
 
     OWN = ("127.0.0.1",)
-    SHARED = ("127.0.0.1", "--kubeconfig-server=endpoint")
+    SHARED = ("127.0.0.1", "--kubeconfig-server=path")
     ADVERTISED = ("0.0.0.0", f"--advertise={MACHINE}", "--open-sign-up")
 
 

@@ -576,7 +576,7 @@ impl Kubectl {
             path
         };
         Https {
-            address: field("clusters", "cluster", "server", "").trim_start_matches("https://").to_owned(),
+            address: field("clusters", "cluster", "server", "").split('/').nth(2).expect("the server is a URL").to_owned(),
             server_name: field("clusters", "cluster", "tls-server-name", ""),
             ca: file("clusters", "cluster", "certificate-authority-data"),
             certificate: Some((file("users", "user", "client-certificate-data"), file("users", "user", "client-key-data"))),

@@ -368,7 +368,7 @@ pub enum Cluster {
         /// Put the cluster's DNS name in the server URL, for clients that ignore tls-server-name, such as kopf and lightkube.
         #[arg(long, conflicts_with_all = ["list", "revoke"])]
         by_name: bool,
-        /// Put the cluster's id in the server URL's path, for tools that identify a cluster by its URL, such as Argo CD. Needs no DNS.
+        /// Put the cluster's id in the server URL's path, for tools that identify a cluster by its URL, such as Argo CD. It is the default where clusters share an address.
         #[arg(long, conflicts_with_all = ["by_name", "list", "revoke"])]
         by_path: bool,
         /// List the cluster's kubeconfigs instead.

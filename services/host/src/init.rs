@@ -180,7 +180,8 @@ pub fn cluster_admin(directory: &Directory, host: &HostFile, cluster: &ClusterId
     let file = replicas.values().find(|r| r.spec.cluster_id == *cluster).with_context(|| format!("no replica of {cluster} is on this host"))?;
     let bundle = file.bundle(&directory.keys()?).map_err(anyhow::Error::msg)?;
     let subject = Subject::new("wheelhouse:operator", &[CLUSTER_ADMINS_GROUP]);
-    let config = issue_kubeconfig(&bundle, subject, life, SystemClock.now(), &host.endpoint, format!("{cluster}.{}", host.base_domain))?;
+    let server = wheelhouse_tenant_types::url::of_cluster(&host.endpoint, cluster.as_str());
+    let config = issue_kubeconfig(&bundle, subject, life, SystemClock.now(), &server, format!("{cluster}.{}", host.base_domain))?;
     let file = out.file_name().context("--out must be a file name")?.to_string_lossy();
     Directory::new(out.parent().unwrap_or(directory.root())).write_text(&file, &config)?;
     Ok(())

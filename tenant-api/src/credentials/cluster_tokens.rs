@@ -1,7 +1,7 @@
 //! Cluster tokens, and what a client needs to use one. Issuing a token writes nothing.
 
 use axum::Json;
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode};
 use wheelhouse_tenant_types::{self as types, Connection};
 
 use crate::cluster_access::{bundle, refuse_suspended, seal_token};
@@ -17,8 +17,9 @@ pub async fn create(OnCluster(app, caller, cluster): OnCluster) -> Result<(Statu
 }
 
 /// `GET /v1/clusters/{name}/connection`
-pub async fn connection(OnCluster(app, _, cluster): OnCluster) -> Result<Json<Connection>, Problem> {
+pub async fn connection(OnCluster(app, _, cluster): OnCluster, headers: HeaderMap) -> Result<Json<Connection>, Problem> {
     let (id, ca_certificate) = (cluster.cluster_id(), bundle(&app, &cluster).await?.trusted_cas());
-    let server = app.kubeconfig_server.server(&id, &app.base_domain, &app.endpoint).await;
+    let mut server = app.kubeconfig_server.server(&id, &app.base_domain, &app.endpoint).await;
+    crate::old_clients::adapt_server_url(&headers, &mut server.url);
     Ok(Json(Connection { id: id.to_string(), server: server.url, tls_server_name: server.tls_server_name, ca_certificate }))
 }

@@ -58,7 +58,7 @@ def in_namespace(*objects: Any) -> list[Any]:
 
 
 def _add_cluster(service: Service, cluster: str) -> None:
-    service.create_cluster(cluster, "--by-path")
+    service.create_cluster(cluster)
     secret = service.run(installed("argocd"), "admin", "cluster", "generate-spec", cluster, f"--kubeconfig={cluster}.kubeconfig", "--output=json")
     service.kubectl("create --namespace=argocd --filename=-", stdin=secret)
     service.apply(application(cluster, f"git://{MACHINE}/repository", cluster))

@@ -1,7 +1,7 @@
-//! What a service refuses until its operator opens it.
+//! The defaults of a service that others reach: who signs up, who gets machines, and the clusters' URLs.
 
-use serde_json::json;
-use wheelhouse_tests::{Ran, Request, Service, Tenant, can_run, string, until};
+use serde_json::{Value, json};
+use wheelhouse_tests::{Options, Ran, Request, Service, Tenant, can_run, string, until};
 
 use crate::service::SOON;
 
@@ -100,4 +100,26 @@ fn a_service_without_a_record_of_grants_leaves_accounts_the_providers_of_their_g
     let of_ec2: Vec<_> = grants["items"].as_array().expect("a list").iter().filter(|grant| grant["provider"] == "ec2").collect();
     assert_eq!(of_ec2, [&json!({"id": id_of(&second), "provider": "ec2"})], "a later group grants nothing");
     assert_eq!(grants["items"].as_array().map(Vec::len), Some(2), "one account is the first: {grants}");
+}
+
+#[test]
+fn clusters_at_one_address_have_their_own_urls_and_older_kubeconfigs_work() {
+    let mut service = Service::stopped(Options::default());
+    service.up_with(&["--advertise", "localhost"]);
+    let tenant = service.tenant("first");
+    for name in ["one", "two"] {
+        let kubectl = tenant.create_cluster(name);
+        let cluster = tenant.json(&format!("cluster get {name}"));
+        let [endpoint, id, server_name] = ["endpoint", "id", "serverName"].map(|field| string(&cluster[field]));
+        let server_with = |flags: &str| {
+            let kubeconfig: Value = serde_norway::from_str(&tenant.cli(format!("cluster kubeconfig {name} {flags}").trim()).ok()).expect("YAML");
+            string(&kubeconfig["clusters"][0]["cluster"]["server"])
+        };
+        for flags in ["", "--exec", "--by-path"] {
+            assert_eq!(server_with(flags), format!("{endpoint}/clusters/{id}"), "{flags}");
+        }
+        assert_eq!(server_with("--by-name"), endpoint.replace("localhost", &server_name));
+        kubectl.run(&["create", "configmap", name]).ok();
+        kubectl.through(endpoint.trim_start_matches("https://")).run(&["get", "configmap", name]).ok();
+    }
 }

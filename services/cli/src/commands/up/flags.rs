@@ -52,7 +52,7 @@ pub struct Up {
     /// Domain of the clusters' DNS names, fixed at the first start. Point a wildcard record for it at this machine.
     #[arg(long, value_name = "DOMAIN", value_parser = domain)]
     pub base_domain: Option<String>,
-    /// Server address in kubeconfigs. Defaults to `auto` with a base domain, `loopback` on a loopback address, and otherwise `endpoint`.
+    /// Server address in kubeconfigs. Defaults to `auto` with a base domain, `loopback` on a loopback address, and otherwise `path`.
     #[arg(long, value_enum, value_name = "STYLE")]
     pub kubeconfig_server: Option<ServerStyle>,
     /// Where to keep backups: `s3://BUCKET/PREFIX`, `gs://…`, `az://…` or a folder. Defaults to the last start's, or to `archive` in the

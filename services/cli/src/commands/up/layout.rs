@@ -136,7 +136,7 @@ impl Layout {
             Some(style) => style,
             None if self.up.base_domain() != DEFAULT_BASE_DOMAIN => ServerStyle::Auto,
             None if self.is_local_only() => ServerStyle::Loopback,
-            None => ServerStyle::Endpoint,
+            None => ServerStyle::Path,
         }
     }
 
