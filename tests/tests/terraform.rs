@@ -19,6 +19,8 @@ const DEMO: &str = r#"
 resource "wheelhouse_cluster" "demo" {
   name     = "demo"
   replicas = 3
+
+  kubeconfig_ttl = "30d"
 }
 "#;
 
@@ -108,7 +110,7 @@ output "seen" {{
     // In place: five replicas, and a credential with another life.
     let id = attribute(terraform, "wheelhouse_cluster.demo", "id");
     let first = attribute(terraform, "wheelhouse_cluster.demo", "kubeconfig_id");
-    terraform.configure(&DEMO.replace("replicas = 3", "replicas = 5\n  kubeconfig_ttl = \"8h\""));
+    terraform.configure(&DEMO.replace("replicas = 3", "replicas = 5").replace("30d", "8h"));
     let text = terraform.run(&["plan"]).ok();
     assert!(text.contains("~ replicas") && text.contains("updated in-place") && text.contains("2 to destroy"), "{text}");
     terraform.apply().ok();
@@ -299,6 +301,8 @@ fn broken_connections_change_nothing(tenant: &Tenant) {
     let clusters = r#"resource "wheelhouse_cluster" "cut" {
   count = 3
   name  = "cut-${count.index}"
+
+  kubeconfig_ttl = "30d"
 }
 
 resource "wheelhouse_node_token" "cut" {

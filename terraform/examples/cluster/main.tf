@@ -15,8 +15,9 @@ terraform {
 provider "wheelhouse" {}
 
 resource "wheelhouse_cluster" "shop" {
-  name     = "shop"
-  replicas = 3
+  name           = "shop"
+  replicas       = 3
+  kubeconfig_ttl = "30d" # stores an admin's private key in the state
 }
 
 resource "wheelhouse_node_group" "workers" {

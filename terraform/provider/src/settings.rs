@@ -79,10 +79,15 @@ fn profile(config: &Value, variable: impl Fn(&str) -> Option<String>) -> Result<
     };
     let overrides = Overrides {
         endpoint: given(ENDPOINT).or_else(|| set("WHEELHOUSE_ENDPOINT")),
-        api_key: given(API_KEY).or_else(|| set("WHEELHOUSE_API_KEY")),
+        // An empty key stays empty: a missing CI secret must not fall back to another account.
+        api_key: config.get(API_KEY).text().map(str::to_owned).or_else(|| variable("WHEELHOUSE_API_KEY")),
         ca: file.map(Into::into),
         profile: given(PROFILE).or_else(|| set("WHEELHOUSE_PROFILE")),
     };
+    if overrides.api_key.as_deref().is_some_and(|key| trim(key).is_empty()) {
+        let detail = "`api_key` or WHEELHOUSE_API_KEY is set, but empty. Set it to a key, or unset it to use the CLI's saved profile.";
+        return Err(Diagnostic::error("Empty API key", detail).at(Path::attribute(API_KEY)));
+    }
     let failed = |error| Diagnostic::error("Failed to load the provider's settings", format!("{error}."));
     let mut profile = resolve(&overrides).map_err(failed)?;
     if let Some(text) = text {
@@ -134,6 +139,15 @@ mod tests {
         assert_eq!(profile(&inline, environment).unwrap().ca, "-----BEGIN CERTIFICATE-----");
         let missing = Value::map([("ca", "/nowhere/ca.crt".into())]);
         assert!(profile(&missing, environment).unwrap_err().detail.contains("/nowhere/ca.crt"));
+    }
+
+    #[test]
+    fn an_empty_key_does_not_fall_back_to_another() {
+        let with = |block: Value, key: &'static str| {
+            let environment = move |name: &str| (name == "WHEELHOUSE_API_KEY").then(|| key.to_owned());
+            profile(&Value::map([("api_key", block)]), environment).unwrap_err().summary
+        };
+        assert_eq!([with(Value::Null, ""), with(Value::Null, " \n"), with("".into(), "whk_from_environment")], ["Empty API key"; 3]);
     }
 
     #[test]

@@ -80,7 +80,7 @@ fn a_cluster_changes_its_access_in_place(issuer: &PublicIssuer, account: &Accoun
     let terraform = Terraform::of(&account.tenant);
     let apply = |public_issuer: bool, addresses: &[&str]| {
         let access = format!("public_issuer = {public_issuer}\nallowed_addresses = {addresses:?}");
-        terraform.configure(&format!("resource \"wheelhouse_cluster\" \"shop\" {{\nname = \"shop\"\n{access}\n}}\n"));
+        terraform.configure(&format!("resource \"wheelhouse_cluster\" \"shop\" {{\nname = \"shop\"\nkubeconfig_ttl = \"30d\"\n{access}\n}}\n"));
         let applied = terraform.apply().ok();
         terraform.settled();
         let cluster = account.api.get("/v1/clusters/shop").json();
@@ -101,7 +101,8 @@ fn an_admin_manages_clusters_without_a_certificate(account: &Account) {
     terraform.configure(&format!(
         r#"{provider}
 resource "wheelhouse_cluster" "preview" {{
-  name = "pr-1"
+  name           = "pr-1"
+  kubeconfig_ttl = "30d"
 }}
 ephemeral "wheelhouse_kubeconfig" "run" {{
   cluster = wheelhouse_cluster.preview.id

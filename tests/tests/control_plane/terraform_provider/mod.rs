@@ -7,4 +7,5 @@ mod identity;
 pub mod old_states;
 mod plugin;
 mod releases;
+mod secrets;
 mod versions;

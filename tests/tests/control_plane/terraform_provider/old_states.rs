@@ -51,8 +51,10 @@ resource "wheelhouse_node_group" "old" {
 /// Needs no older build: it cuts this provider's state down to the attributes of 0.2.0.
 pub fn a_state_with_the_attributes_of_0_2_0_is_kept(tenant: &Tenant) {
     let terraform = Terraform::of(tenant);
-    terraform.configure(CONFIGURATION);
+    // That release issued a kubeconfig for 30 days without the argument.
+    terraform.configure(&CONFIGURATION.replace("# settings", "kubeconfig_ttl = \"30d\""));
     terraform.apply().ok();
+    terraform.configure(CONFIGURATION);
     let mut state = terraform.state();
     for resource in state["resources"].as_array_mut().expect("resources") {
         let (_, old) = ATTRIBUTES.iter().find(|(kind, _)| resource["type"] == *kind).expect("a resource of the configuration");

@@ -298,8 +298,11 @@ async fn gone(cx: &Context, name: &str, id: Option<&str>, clock: Clock) -> Resul
     follow(cx, clock, |left| cx.api.follow_cluster(name, left, &what, |_| {}, &done)).await.map(drop)
 }
 
-/// Only owners get certificates, and an admin must still be able to manage the cluster.
+/// Issues none without a lifetime. Only owners get certificates, and an admin must still be able to manage the cluster.
 async fn issue_if_allowed(cx: &Context, cluster: &Cluster) -> Result<Credential, CallError> {
+    if cluster.credential_life().is_none() {
+        return Ok(only_ca(cx, &cluster.name).await.unwrap_or_else(Credential::withheld));
+    }
     match issue(cx, cluster, &Uuid::new_v4().to_string()).await {
         Err(CallError::Api(error)) if error.code() == 403 => {
             let advice = "Use the ephemeral resource `wheelhouse_kubeconfig`, or change `kubeconfig_ttl` to ask again";

@@ -4,7 +4,7 @@
 //! neither taken over nor deleted. The version, replicas, additional pod ranges, deletion protection, suspension, access and the hold change in place, everything else
 //! that is configured asks for a new cluster.
 //!
-//! The credential is a kubeconfig of its own, renewed by reading when two thirds of its life are over: renewing in a plan would leave the providers
+//! The credential exists only with a `kubeconfig_ttl`. It is a kubeconfig of its own, renewed by reading when two thirds of its life are over: renewing in a plan would leave the providers
 //! that are configured from it without a credential in that very plan. One that was revoked is not renewed but planned anew, for a person to see.
 
 mod kept_addresses;
@@ -47,6 +47,9 @@ impl Resource for ClusterResource {
         if change.prior.get("kubeconfig_ttl").is_null() {
             change.replace.retain(|path| *path != Path::attribute("from"));
         }
+        if change.config.get("kubeconfig_ttl").is_null() && change.prior.get("kubeconfig_ttl").is_null() {
+            change.planned.set("kubeconfig_ttl", schema::NO_CREDENTIAL.into());
+        }
         settings::plan(change);
         unattended::plan(change);
         if change.changes("public_issuer") {
@@ -54,7 +57,9 @@ impl Resource for ClusterResource {
         }
         // A suspended cluster cannot issue a credential.
         let stays_suspended = [&change.prior, &change.planned].iter().all(|state| *state.get("suspended") == Value::Bool(true));
-        if change.is_creation() || stays_suspended || !(change.prior.get("kubeconfig").is_null() || change.changes("kubeconfig_ttl")) {
+        // It is left over if `none` was applied during a suspension.
+        let is_unwanted = change.planned.get("kubeconfig_ttl").text() == Some(schema::NO_CREDENTIAL) && change.prior.get("kubeconfig").text() != Some("");
+        if change.is_creation() || stays_suspended || !(change.prior.get("kubeconfig").is_null() || change.changes("kubeconfig_ttl") || is_unwanted) {
             return;
         }
         change.forget(&schema::CREDENTIAL);
@@ -158,6 +163,30 @@ mod tests {
         assert_eq!(problems("deletionProtection", "1".into(), Value::Null), [r#"settings["deletionProtection"] must be true or false."#]);
         assert!(problems("deletionProtection", "true".into(), true.into())[0].contains("together with `deletion_protection`"));
         assert!(problems("held", "true".into(), Value::Null)[0].contains("is not one of the settings"));
+    }
+
+    #[test]
+    fn only_a_configured_or_stored_lifetime_plans_a_kubeconfig() {
+        let plan = |prior: Value, ttl: Value| {
+            let config = Value::map([("name", "a".into()), ("kubeconfig_ttl", ttl.clone())]);
+            let mut proposed = if prior.is_null() { schema::schema().complete(config.clone()) } else { prior.clone() };
+            proposed.set("kubeconfig_ttl", ttl);
+            let mut change = crate::framework::plan::change(&schema::schema(), prior, proposed, config);
+            ClusterResource::plan(&mut change);
+            change.planned
+        };
+        let state = |ttl: Value, kubeconfig: Value| {
+            schema::schema().complete(Value::map([("name", "a".into()), ("replicas", 3.into()), ("kubeconfig_ttl", ttl), ("kubeconfig", kubeconfig)]))
+        };
+        for new_or_imported in [Value::Null, state(Value::Null, Value::Null)] {
+            assert_eq!(plan(new_or_imported.clone(), Value::Null).get("kubeconfig_ttl").text(), Some("none"));
+            assert_eq!(plan(new_or_imported, "8h".into()).get("kubeconfig_ttl").text(), Some("8h"));
+        }
+        let (older, without) = (state("30d".into(), "k".into()), state("none".into(), "".into()));
+        assert_eq!([plan(older.clone(), Value::Null), plan(without.clone(), Value::Null)], [older.clone(), without.clone()]);
+        for (prior, ttl) in [(older, "none"), (without, "8h"), (state("none".into(), "k".into()), "none")] {
+            assert!(plan(prior, ttl.into()).get("kubeconfig").is_unknown(), "{ttl}");
+        }
     }
 
     #[test]

@@ -34,7 +34,14 @@ const ADDITIONAL_POD_CIDRS: &str = "CIDRs for pod IPs, used in order once `netwo
 const PUBLIC_ISSUER: &str = "Publishes the keys of service account tokens. On by default if the service has a public issuer. If omitted, the current \
     setting stays.";
 
+/// The `kubeconfig_ttl` of a cluster without a kubeconfig.
+pub const NO_CREDENTIAL: &str = "none";
+
+/// The tenant API's default. Older states have it without having asked for it.
 pub const DEFAULT_CREDENTIAL_LIFE: &str = "30d";
+
+const KUBECONFIG_TTL: &str = "Issues an admin kubeconfig with this lifetime, from `1m` to `365d`, and **stores its private key in the state**. A refresh \
+    renews it when a third is left. `none` revokes it. If omitted, a new cluster gets none, and an existing one keeps its setting.";
 
 const ALLOWED_ADDRESSES: &str = "IP addresses and CIDRs that may connect, including Terraform's own. **An empty list allows all.** A change needs \
     the role `owner`. If omitted, the current list stays, also through a replacement.";
@@ -50,16 +57,14 @@ const AUTO_UPGRADED_FROM: &str = "The version that you last chose, if a maintena
 
 pub fn schema() -> Schema {
     Schema::new(
-        "Manages a hosted Kubernetes control plane and an admin kubeconfig for it.",
+        "Manages a hosted Kubernetes control plane and, on request, an admin kubeconfig for it.",
         vec![
             Attribute::text("name", "Name of the cluster, unique within the account.").required().replaces().check(CLUSTER_NAME),
             Attribute::number("replicas", "Number of control plane replicas: 3 or 5.").default(DEFAULT_REPLICAS).check(Check::Numbers(&[3, 5])),
             Attribute::text("version", VERSION).optional_computed().check(Check::Rule(version_problem)),
             Attribute::new("network", Kind::Object(network()), "Pod and Service networks.").optional_computed().replaces(),
             Attribute::new("additional_pod_cidrs", Kind::Texts, ADDITIONAL_POD_CIDRS).optional_computed(),
-            Attribute::text("kubeconfig_ttl", "Lifetime of the kubeconfig, from `1m` to `365d`. A refresh renews it when a third is left.")
-                .default(DEFAULT_CREDENTIAL_LIFE)
-                .check(Check::Duration(CREDENTIAL_LIFE.0, CREDENTIAL_LIFE.1)),
+            Attribute::text("kubeconfig_ttl", KUBECONFIG_TTL).optional_computed().check(Check::Rule(credential_life_problem)),
             Attribute::new(
                 "from",
                 Kind::Object(source()),
@@ -93,7 +98,7 @@ pub fn schema() -> Schema {
             Attribute::text("cluster_ca_certificate", "PEM-encoded CA certificate of the cluster.").computed(),
             Attribute::text("client_certificate", "PEM-encoded admin client certificate.").computed().sensitive(),
             Attribute::text("client_key", "PEM-encoded private key of the client certificate.").computed().sensitive(),
-            Attribute::text("kubeconfig", "Admin kubeconfig with embedded credentials. Empty unless the API key is an owner's.")
+            Attribute::text("kubeconfig", "Admin kubeconfig with embedded credentials. Empty unless `kubeconfig_ttl` is set and the API key is an owner's.")
                 .computed()
                 .sensitive(),
             Attribute::text("kubeconfig_id", "ID of the kubeconfig, for revoking it.").computed(),
@@ -131,6 +136,10 @@ pub fn validate_clone(config: &Value) -> Vec<Diagnostic> {
         }
         _ => Vec::new(),
     }
+}
+
+fn credential_life_problem(text: &str) -> Option<String> {
+    Check::Duration(CREDENTIAL_LIFE.0, CREDENTIAL_LIFE.1).problem(&text.into()).filter(|_| text != NO_CREDENTIAL)
 }
 
 fn name_problem(text: &str) -> Option<String> {
@@ -188,6 +197,7 @@ mod tests {
             ("version", "v1.", false),
             ("version", "v1.36.2", false),
             ("kubeconfig_ttl", "8h", true),
+            ("kubeconfig_ttl", "none", true),
             ("kubeconfig_ttl", "59s", false),
             ("kubeconfig_ttl", "366d", false),
         ] {

@@ -135,7 +135,7 @@ impl Credential {
         }
     }
 
-    /// For a key that may not have one. Empty and not null, because null plans a new credential.
+    /// For a cluster that asks for none, or a key that may not have one. Empty and not null, because null plans a new credential.
     pub fn withheld() -> Self {
         Self::issued(NewKubeconfig::default())
     }

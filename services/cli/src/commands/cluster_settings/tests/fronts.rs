@@ -194,15 +194,13 @@ impl User<'_> {
         resource.steps.plan(&mut change);
         assert_eq!(change.replace, []);
         let mut outcome = resource.steps.apply(&self.terraform_context(), &change.prior, &change.planned).await;
-        // Only a host can issue a credential.
-        outcome.diagnostics.retain(|found| found.severity == Severity::Error && !found.summary.starts_with("Failed to issue a kubeconfig"));
+        outcome.diagnostics.retain(|found| found.severity == Severity::Error);
         if let Some(problem) = outcome.diagnostics.pop() {
             return Err(problem.detail);
         }
         for attribute in resource.schema.attributes.iter().filter(|attribute| change.planned.get(attribute.name).is_known()) {
             assert_eq!(outcome.state.get(attribute.name), change.planned.get(attribute.name), "{}", attribute.name);
         }
-        outcome.state.set("kubeconfig", "issued".into());
         self.terraform_state = outcome.state;
         Ok(())
     }
