@@ -23,6 +23,7 @@ use wheelhouse_runtime::{Tasks, proxy};
 
 use crate::connections::ConnectionBudgets;
 use crate::connections::allowed_addresses::{self, AddressGate};
+use crate::connections::endpoints::Endpoints;
 use crate::connections::handshakes::Handshakes;
 use crate::connections::revocation;
 use crate::etcd::EtcdAccess;
@@ -58,6 +59,7 @@ pub struct Serving {
     replicas: Arc<RwLock<HashMap<ClusterId, Vec<Served>>>>,
     is_avoided: Arc<AtomicBool>,
     pub(crate) older_programs: OlderPrograms,
+    pub(crate) endpoints: Endpoints,
 }
 
 impl Serving {
@@ -152,6 +154,9 @@ struct Connection {
 async fn begin(mut stream: TcpStream, serving: &Serving, base_domain: &str) -> io::Result<Connection> {
     stream.set_nodelay(true)?;
     let here = stream.peer_addr()?;
+    if !serving.endpoints.trusts(here.ip(), stream.local_addr()?.ip()) {
+        return Err(io::Error::other(format!("{} has no routes stream, so it is not an endpoint of this service", here.ip())));
+    }
     let header = proxy::read_header(&mut stream).await.map_err(io::Error::other)?;
     let destination = header.destination;
     let client: SocketAddr = header.client.unwrap_or(here);

@@ -117,6 +117,7 @@ impl PeersPort {
             (witness::ALPN, Peer::Host(_)) => self.transport.witness.serve(stream).await,
             (routes::ALPN, Peer::Host(_) | Peer::Endpoint) => {
                 let _listed = self.serving.older_programs.connect("wheelhouse-endpoint", release, client.ip());
+                let _trusted = self.serving.endpoints.connect(client.ip());
                 self.routes.stream(stream).await
             }
             (REFUSED_ROUTES, Peer::Host(_) | Peer::Endpoint) => {

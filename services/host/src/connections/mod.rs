@@ -1,6 +1,7 @@
 //! What admits, limits and closes the connections of a cluster's clients, and their etcd calls.
 
 pub(crate) mod allowed_addresses;
+pub(crate) mod endpoints;
 pub(crate) mod etcd_budget;
 pub(crate) mod etcd_snapshot;
 pub(crate) mod handshakes;

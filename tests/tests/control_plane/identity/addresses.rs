@@ -180,6 +180,23 @@ fn list_of(tenant: &Tenant, cluster: &str) -> Vec<String> {
     serde_json::from_value::<Option<Vec<String>>>(shown["allowedAddresses"].clone()).expect("a list").unwrap_or_default()
 }
 
+#[test]
+fn a_host_believes_only_an_endpoints_address_about_the_client() {
+    let service = Service::start();
+    let host = service.operator().object(&["host", "host-a"]);
+    let address = host["spec"]["addresses"]["clients"].as_str().expect("an address").to_owned();
+    let server = Https { address, ..service.operator().https() };
+    let through = |source: Ipv4Addr| {
+        let mut client = Client::connect(&server, source);
+        let header = wheelhouse_runtime::proxy::header((OFFICE, 1024).into(), server.address.parse().expect("an IP address"), None);
+        client.0.get_mut().sock.write_all(&header)?;
+        client.get("/api", "")
+    };
+    until("the endpoint's address is served", SOON, || (through(Ipv4Addr::LOCALHOST).ok() == Some(200)).then_some(()));
+    let refused = through(STRANGER).expect_err("another address is refused").kind();
+    assert!(matches!(refused, ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::BrokenPipe), "{refused}");
+}
+
 fn wait_for_alert(server: &Https, source: Ipv4Addr) {
     until(&format!("{} refuses {source}", server.server_name), SOON, || is_denied(server, source).then_some(()));
 }
