@@ -474,6 +474,7 @@ fn nodes_leave_cleanly(cluster: &mut Cluster) {
 
 /// Wraps `nft` and rejects transactions as a kernel without the `fib` expression does.
 const NFT_WITHOUT_FIB: &str = r#"#!/bin/sh
+[ "$1" != --interactive ] || PATH=${PATH#*:} exec nft "$@"
 input=$(cat)
 case $input in *" fib "*) echo "Error: Could not process rule: No such file or directory" >&2; exit 1 ;; esac
 printf '%s\n' "$input" | PATH=${PATH#*:} nft "$@"

@@ -185,6 +185,11 @@ impl Layout {
         self.run.join("agent.pid")
     }
 
+    /// The pipes of the process that holds the copies of nftables tables.
+    pub fn held_tables(&self) -> PathBuf {
+        self.run.join("held-tables")
+    }
+
     /// What the cluster's networks were when they were last asked for.
     pub fn network_file(&self) -> PathBuf {
         self.state.join("network.json")

@@ -205,7 +205,7 @@ async fn clean_up(layout: &Layout, file: &NodeFile) {
     if let Err(error) = crate::cni_dirs::uninstall(layout) {
         eprintln!("failed to remove the CNI plugin: {error}");
     }
-    for left in network::remove().await {
+    for left in network::remove(layout).await {
         eprintln!("failed to remove {left}: {}", std::error::Error::source(&left).map(ToString::to_string).unwrap_or_default());
     }
     sysctls::restore(layout);

@@ -11,6 +11,7 @@
 //!
 //! One program with several names: as `wheelhouse-cni` and `loopback` it is the plugin that the container runtime starts for each pod.
 
+mod added_addresses;
 pub mod args;
 pub mod authority;
 mod changes;

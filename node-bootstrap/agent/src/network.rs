@@ -22,9 +22,10 @@ use tokio::sync::{mpsc, oneshot, watch};
 use wheelhouse_client::{Client, ClientError};
 use wheelhouse_cni::daemon::{NetworkError, Report, Routing, Settings};
 use wheelhouse_kinds::fleet::cluster::settings::PodEncryption;
-use wheelhouse_net::{Cidr, CidrError, KernelSupport, MissingFeature};
+use wheelhouse_net::{Cidr, CidrError, Family, Feature, Holder, KernelSupport, MissingFeature};
 use wheelhouse_runtime::{Metrics, Tasks};
 
+use crate::added_addresses::{self, AddedAddresses};
 use crate::dns_port::{self, Redirect};
 use crate::kernel::{self, Components};
 use crate::layout::{Layout, LayoutError, NodeFile};
@@ -203,7 +204,7 @@ pub struct Parts<'a> {
 
 impl Parts<'_> {
     /// Starts them as tasks. Returns the missing features of the IP families that the cluster uses.
-    pub async fn start(&self, dns_listening: oneshot::Sender<()>, report: watch::Sender<Report>) -> Result<Vec<MissingFeature>, PartError> {
+    pub async fn start(&self, holder: Holder, dns_listening: oneshot::Sender<()>, report: watch::Sender<Report>) -> Result<Vec<MissingFeature>, PartError> {
         let components = Components::of(self.layout, self.file);
         let support = components.probe().await.unwrap_or_else(|error| {
             tracing::warn!(error = &error as &dyn std::error::Error, "failed to probe the kernel; loading all network rules");
@@ -211,16 +212,18 @@ impl Parts<'_> {
         });
         let cidrs: Vec<Cidr> = self.network.pods.iter().chain(&self.network.services).filter_map(|cidr| cidr.parse().ok()).collect();
         let missing = support.losses().filter(|missing| cidrs.iter().any(|cidr| cidr.family() == missing.family)).cloned().collect();
+        let holder = if support.features(Family::V4).has(Feature::OwnedTables) { holder } else { Holder::default() };
+        self.tasks.spawn_until_stopped("added addresses", AddedAddresses::guard(&self.network.dns, &holder).await.keep());
         kernel::tune_conntrack().await;
         self.tasks.spawn("conntrack", kernel::keep_conntrack_tuned(self.tasks.stop_signal()));
         let settings = self.daemon_settings();
         let ranges = self.follow_pod_ranges(settings.clone());
         if components.cni {
-            self.attach_pods(support.clone(), ranges.clone(), settings.subscribe(), report)?;
+            self.attach_pods(support.clone(), holder.clone(), ranges.clone(), settings.subscribe(), report)?;
         }
         if components.proxy {
-            self.serve_services(support, ranges.clone());
-        } else if let Err(error) = wheelhouse_proxy::remove().await {
+            self.serve_services(support, holder, ranges.clone());
+        } else if let Err(error) = wheelhouse_proxy::remove(&holder).await {
             tracing::warn!(%error, "failed to remove the built-in kube-proxy's rules");
         }
         self.answer_names(ranges, dns_listening);
@@ -271,6 +274,7 @@ impl Parts<'_> {
     fn attach_pods(
         &self,
         support: KernelSupport,
+        holder: Holder,
         ranges: watch::Receiver<Vec<Cidr>>,
         settings: watch::Receiver<Settings>,
         report: watch::Sender<Report>,
@@ -284,18 +288,20 @@ impl Parts<'_> {
             cni_directory: layout.cni_config(),
             data_directory: layout.cni_data(),
             dns: network.dns.clone(),
+            holder,
         };
         let (client, stop) = (self.client.clone(), self.tasks.stop_signal());
         self.tasks.spawn("network", wheelhouse_cni::daemon::run(support, client, config, ranges, settings, report, stop));
         Ok(())
     }
 
-    fn serve_services(&self, support: KernelSupport, ranges: watch::Receiver<Vec<Cidr>>) {
+    fn serve_services(&self, support: KernelSupport, holder: Holder, ranges: watch::Receiver<Vec<Cidr>>) {
         let config = wheelhouse_proxy::Config {
             node_name: self.file.node_name.clone(),
             cluster_cidrs: self.network.pod_cidrs(self.file),
             own_addresses: self.network.dns.iter().copied().collect(),
             health_listen: Some(SocketAddr::from((Ipv4Addr::UNSPECIFIED, HEALTH_PORT))),
+            holder,
         };
         let (client, metrics, failed, stop) = (self.client.clone(), self.metrics.clone(), self.failures.clone(), self.tasks.stop_signal());
         self.tasks.spawn("metrics", proxy_metrics::serve(self.file.network.metrics_address(), metrics.clone(), self.tasks.clone()));
@@ -330,16 +336,22 @@ pub enum RemoveError {
     Dns(#[source] wheelhouse_net::program::ProgramError),
     #[error("the DNS rules")]
     DnsRules(#[source] wheelhouse_net::nft::NftError),
+    #[error("the rules of the DNS and API addresses")]
+    AddressRules(#[source] wheelhouse_net::nft::NftError),
+    #[error("the held copies of the network rules")]
+    Held(#[source] std::io::Error),
 }
 
 /// Removes what the parts wrote to the kernel; one that fails does not keep the others from it.
-pub async fn remove() -> Vec<RemoveError> {
+pub async fn remove(layout: &Layout) -> Vec<RemoveError> {
+    let held = Holder::release(&layout.held_tables()).await.map_err(RemoveError::Held);
     let pods = wheelhouse_cni::daemon::remove().await.map_err(RemoveError::Pods);
-    let services = wheelhouse_proxy::remove().await.map_err(RemoveError::Services);
+    let services = wheelhouse_proxy::remove(&Holder::default()).await.map_err(RemoveError::Services);
     let dns = wheelhouse_dns::remove_interface().await.map_err(RemoveError::Dns);
     let dns_rules = dns_port::remove().await.map_err(RemoveError::DnsRules);
     wheelhouse_tunnel::remove_address().await;
-    [pods, services, dns, dns_rules].into_iter().filter_map(Result::err).collect()
+    let address_rules = added_addresses::remove().await.map_err(RemoveError::AddressRules);
+    [held, pods, services, dns, dns_rules, address_rules].into_iter().filter_map(Result::err).collect()
 }
 
 #[cfg(test)]

@@ -27,6 +27,7 @@ const NAMES: &[&str] = &[
     "containerd.sock",
     "containerd.sock.ttrpc",
     "containerd.toml",
+    "held-tables",
     "images",
     "kubelet",
     "kubelet-dir.bound",

@@ -13,6 +13,7 @@ use wheelhouse_kubelet::cri::Runtime;
 use wheelhouse_kubelet::node::pod_check::Outcome;
 use wheelhouse_kubelet::server::Server;
 use wheelhouse_kubelet::volumes::trash::Trash;
+use wheelhouse_net::Holder;
 use wheelhouse_runtime::metrics::Counter;
 use wheelhouse_runtime::{Metrics, Stop, Tasks, shutdown};
 
@@ -68,6 +69,8 @@ pub enum RunError {
     Watchdog(#[from] WatchdogError),
     #[error("failed to install signal handlers")]
     Signals(#[source] std::io::Error),
+    #[error("failed to prepare the process that holds the network rules")]
+    Holder(#[source] std::io::Error),
     #[error("failed to start the new build of the agent")]
     Upgrade(#[source] std::io::Error),
     #[error("{0}")]
@@ -93,7 +96,9 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
         tasks.spawn("watchdog", watchdog.run(move || kubelet.get().is_none_or(Server::is_healthy), tasks.stop_signal()));
     }
     stand_in::keep(&layout)?;
+    let holder = Holder::attach(&layout.held_tables()).map_err(RunError::Holder)?;
     layout.save(&layout.pid(), &std::process::id().to_string())?;
+    holder.outlive(&layout.pid()).await.map_err(RunError::Holder)?;
     if let Err(error) = kubelet_dir::share(&layout).await {
         let directory = layout.kubelet_root();
         tracing::warn!(directory = %directory.display(), %error, "failed to make the kubelet's directory a shared mount; CSI drivers may not start");
@@ -184,7 +189,7 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
         let (api_listening, api) = oneshot::channel();
         let (reporter, report) = watch::channel(Report::default());
         let parts = Parts { layout: &layout, file: &file, network: &network, client: &client, metrics: &metrics, tasks: &tasks, failures: &failures };
-        let missing = parts.start(dns_listening, reporter).await?;
+        let missing = parts.start(holder, dns_listening, reporter).await?;
         let Owners { directory: root, cluster } = owners.clone();
         let disk = NodeDisk { client: client.clone(), node_name: file.node_name.clone(), root, trash: Arc::clone(&trash), cluster };
         tasks.spawn("node-disk volumes", disk.run(tasks.stop_signal()));

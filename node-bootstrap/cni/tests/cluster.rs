@@ -18,7 +18,7 @@ use tokio::sync::watch;
 use wheelhouse_cni::daemon::{self, Config, Routing};
 use wheelhouse_cni::plugin::call;
 use wheelhouse_net::testing::{Namespace, PATIENCE, SILENCE, ask, can_run, enter, wait_for};
-use wheelhouse_net::{Family, Feature, KernelSupport, MissingFeature};
+use wheelhouse_net::{Family, Feature, Holder, KernelSupport, MissingFeature};
 use wheelhouse_runtime::shutdown::{StopHandle, stop_pair};
 
 struct Node {
@@ -38,6 +38,8 @@ impl Node {
     fn start(&mut self, api: &Api, kernel: KernelSupport) {
         let (handle, stop) = stop_pair();
         let (client, path, pod_ranges) = (api.client.clone(), self.namespace.path(), self.pod_ranges.subscribe());
+        let (pipes, pid_file) = (self.directory.path().join("held"), self.directory.path().join("agent.pid"));
+        let has_owned_tables = kernel.features(Family::V4).has(Feature::OwnedTables);
         let config = Config {
             node_name: self.name.into(),
             cluster_cidrs: vec!["10.244.0.0/16".parse().unwrap()],
@@ -46,11 +48,14 @@ impl Node {
             cni_directory: self.directory.path().join("net.d"),
             data_directory: self.directory.path().join("data"),
             dns: vec!["10.96.0.10".parse().unwrap()],
+            holder: if has_owned_tables { Holder::attach(&pipes).unwrap() } else { Holder::default() },
         };
+        wheelhouse_runtime::files::replace(&pid_file, "1", wheelhouse_runtime::files::PRIVATE).unwrap();
         let thread = std::thread::spawn(move || {
             enter(&path);
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
             let settings = watch::channel(daemon::Settings::default()).1;
+            runtime.block_on(config.holder.outlive(&pid_file)).unwrap();
             runtime.block_on(daemon::run(kernel, client, config, pod_ranges, settings, watch::Sender::default(), stop));
         });
         self.daemon = Some((handle, thread));
@@ -61,6 +66,14 @@ impl Node {
             handle.stop();
             let _ = thread.join();
         }
+    }
+
+    /// What `leave` does to the network.
+    fn leave(&self) {
+        self.namespace.block_on(async || {
+            Holder::release(&self.directory.path().join("held")).await.unwrap();
+            daemon::remove().await.unwrap();
+        });
     }
 
     /// Attaches a pod as containerd would, with the configuration that the daemon wrote, and answers its address.
@@ -192,7 +205,7 @@ fn pods_of_all_nodes_reach_each_other() {
     let mut a = cluster.a;
     a.stop();
     for _ in 0..2 {
-        a.namespace.enter(|| tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(daemon::remove()).unwrap());
+        a.leave();
     }
     let left = a.namespace.run("ip", &["link"], "") + &a.namespace.run("ip", &["route"], "") + &a.namespace.run("nft", &["list", "tables"], "");
     // The test's own namespaces are called so too, where the other end of the cable is.
@@ -230,7 +243,7 @@ fn assert_pods_pass(firewall: &str) {
         cluster.a.stop();
     }
     assert_eq!(rules(&cluster.a).matches("10.244.0.0/16").count(), 2);
-    cluster.a.namespace.enter(|| tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(daemon::remove()).unwrap());
+    cluster.a.leave();
     assert_eq!(rules(&cluster.a), before);
 }
 
@@ -256,7 +269,7 @@ fn a_network_of_the_machine_keeps_its_route_when_a_node_gets_the_same_cidr() {
     wait_for(|| cluster.a.directory.path().join("net.d/05-wheelhouse.conflist").exists(), |is_configured| !is_configured);
     assert!(!cluster.a.namespace.run("ip", &["addr"], "").contains("10.244.7.1/"), "the bridge must not take the office's gateway");
     cluster.a.stop();
-    cluster.a.namespace.enter(|| tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(daemon::remove()).unwrap());
+    cluster.a.leave();
     assert_eq!(cluster.a.namespace.call("10.244.7.77:80", PATIENCE).unwrap(), "office 10.244.7.11");
 }
 
@@ -429,7 +442,7 @@ fn without_policy_support_only_isolated_pods_are_cut_off() {
           spec: {podSelector: {matchLabels: {app: isolated}}, policyTypes: [Ingress], ingress: [{ports: [{port: 80}]}]}}",
     );
     wait_for(reachable, |reachable| *reachable == [false, true]);
-    assert_eq!(cluster.a.namespace.run("nft", &["list", "tables"], ""), "table ip wheelhouse-policy\n");
+    assert_eq!(cluster.a.namespace.run("nft", &["list", "tables"], ""), "table ip wheelhouse-policy\ntable ip wheelhouse-policy-held\n");
 }
 
 #[test]
@@ -538,14 +551,101 @@ fn whatever_is_removed_from_the_kernel_comes_back() {
 }
 
 #[test]
-fn the_tunnel_accepts_only_nodes() {
+fn a_policy_holds_through_flushes_with_and_without_the_daemon_and_after_an_upgrade() {
     if !can_run() {
         return;
     }
-    let cluster = Cluster::new();
+    // Without owned tables, the daemon leaves what 0.5.0 does.
+    let mut cluster = Cluster::without(&[(Family::V4, Feature::OwnedTables)]);
+    let [server, friend, stranger] = ["server", "friend", "stranger"].map(Namespace::new);
+    for (name, pod) in [("server", &server), ("friend", &friend), ("stranger", &stranger)] {
+        cluster.pod("default", name, &format!("app: {name}"), "a", &cluster.a.attach(pod));
+        pod.serve(name, "0.0.0.0:80");
+    }
+    cluster.a.namespace.serve("node", "0.0.0.0:22");
+    let allow = |app: &str| {
+        format!(
+            "{{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {{namespace: default, name: closed}},
+              spec: {{podSelector: {{matchLabels: {{app: server}}}}, policyTypes: [Ingress, Egress],
+                      ingress: [{{from: [{{podSelector: {{matchLabels: {{app: {app}}}}}}}]}}]}}}}"
+        )
+    };
+    let paths = [(&friend, "10.244.0.2:80"), (&stranger, "10.244.0.2:80"), (&server, "10.244.0.4:80"), (&server, "10.244.0.1:22")];
+    let open = || paths.map(|(from, to)| from.call(to, SILENCE).is_ok());
+    cluster.api.put(&allow("friend"));
+    wait_for(open, |open| *open == [true, false, false, false]);
+
+    // Each way is tried all the time, so no moment without the rules goes unnoticed.
+    let witnesses = [(&server, "10.244.0.2:9"), (&stranger, "10.244.0.4:9")].map(|(pod, address)| (pod.datagrams(address), address));
+    let is_running = std::sync::Arc::new(());
+    let running = std::sync::Arc::downgrade(&is_running);
+    let senders = [(&stranger, witnesses[0].1), (&server, witnesses[1].1)].map(|(pod, to)| (pod.datagrams("0.0.0.0:0"), to));
+    let sending = std::thread::spawn(move || {
+        while running.strong_count() > 0 {
+            assert!(senders.iter().all(|(socket, to)| socket.send_to(b"?", to).is_ok()));
+            std::thread::park_timeout(std::time::Duration::from_micros(500));
+        }
+    });
+    let nft = |cluster: &Cluster, command: &str| cluster.a.namespace.run("nft", &[command], "");
+    for _ in 0..2 {
+        cluster.a.stop();
+        cluster.a.start(&cluster.api, KernelSupport::default());
+        for _ in 0..3 {
+            wait_for(|| nft(&cluster, "list tables"), |tables| tables.contains("ip wheelhouse-policy\n") && tables.contains("ip wheelhouse-policy-held"));
+            nft(&cluster, "flush ruleset");
+        }
+        cluster.a.stop();
+        nft(&cluster, "flush ruleset");
+        assert_eq!(open(), [true, false, false, false]);
+    }
+    drop(is_running);
+    sending.join().unwrap();
+    for (witness, address) in witnesses {
+        assert!(witness.recv(&mut [0]).is_err(), "a datagram has reached {address}");
+    }
+
+    // The copy that the next daemon inherits must not keep out whom the policy allows by then.
+    cluster.api.put(&allow("stranger"));
+    cluster.a.start(&cluster.api, KernelSupport::default());
+    wait_for(open, |open| *open == [false, true, false, false]);
+}
+
+#[test]
+fn a_flush_does_not_open_the_nodes_loopback_to_pods() {
+    if !can_run() {
+        return;
+    }
+    let mut cluster = Cluster::new();
+    let pod = Namespace::new("pod");
+    cluster.a.attach_with_ports(&pod, None, &[serde_json::json!({"hostPort": 8080, "containerPort": 80})]);
+    cluster.a.stop();
+    let node = &cluster.a.namespace;
+    node.serve("node", "0.0.0.0:81");
+    node.run("nft", &["flush ruleset"], "");
+    pod.ip("address flush dev lo");
+    pod.sysctl("net.ipv4.conf.eth0.route_localnet", "1");
+    assert!(pod.call("10.244.0.1:81", PATIENCE).is_ok());
+    assert_eq!(pod.call("127.0.0.1:81", SILENCE).unwrap_err().kind(), ErrorKind::TimedOut);
+    node.block_on(async || Holder::release(&cluster.a.directory.path().join("held")).await.unwrap());
+    assert!(pod.call("127.0.0.1:81", PATIENCE).is_ok(), "the copy is what has closed it");
+}
+
+#[test]
+fn the_tunnel_accepts_only_nodes() {
+    if can_run() {
+        [false, true].into_iter().for_each(assert_only_nodes_pass);
+    }
+}
+
+fn assert_only_nodes_pass(is_flushed: bool) {
+    let mut cluster = Cluster::new();
     let [near, far] = ["near", "far"].map(Namespace::new);
     cluster.a.attach(&near);
     cluster.c.attach(&far);
+    if is_flushed {
+        cluster.a.stop();
+        cluster.a.namespace.run("nft", &["flush ruleset"], "");
+    }
     let node = &cluster.a.namespace;
     // Remembers the senders of the empty datagrams that pass the guard.
     let witness = "add table ip witness; add set ip witness passed { type ipv4_addr; flags dynamic; }

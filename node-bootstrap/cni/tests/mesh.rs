@@ -115,6 +115,7 @@ impl Node {
             cni_directory: self.directory.path().join("net.d"),
             data_directory: self.directory.path().join("data"),
             dns: Vec::new(),
+            holder: wheelhouse_net::Holder::default(),
         };
         let (client, path, ranges) = (api.client.clone(), self.namespace.path(), watch::channel(config.cluster_cidrs.clone()).1);
         let (settings, report) = (self.settings.subscribe(), self.report.clone());

@@ -18,13 +18,15 @@ pub enum Feature {
     Reject,
     SessionAffinity,
     SourceRanges,
+    /// Tables with the flag `owner`, which a flush skips.
+    OwnedTables,
     /// `numgen` and raw payloads as parts of a key, which nft 1.0.2 lacks. The rules have another form without it, so nothing is lost.
     IntegerKeys,
 }
 
 impl Feature {
     /// The features whose loss users notice, in probing order: a feature comes after those whose tables it adds rules to.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Tables,
         Self::Services,
         Self::HostPorts,
@@ -34,6 +36,7 @@ impl Feature {
         Self::Reject,
         Self::SessionAffinity,
         Self::SourceRanges,
+        Self::OwnedTables,
     ];
 
     pub fn name(self) -> &'static str {
@@ -47,6 +50,7 @@ impl Feature {
             Self::Reject => "reject rules",
             Self::SessionAffinity => "session affinity",
             Self::SourceRanges => "source ranges",
+            Self::OwnedTables => "owned tables",
             Self::IntegerKeys => "integers in concatenations",
         }
     }
@@ -63,6 +67,7 @@ impl Feature {
             Self::Reject => "connections to Services without endpoints time out instead of being refused",
             Self::SessionAffinity => "sessionAffinity is ignored",
             Self::SourceRanges => "load balancer IPs with loadBalancerSourceRanges drop all traffic",
+            Self::OwnedTables => "a firewall that flushes the ruleset lifts NetworkPolicies until the agent has written them again",
             Self::IntegerKeys => "a new connection to a Service loses its conntrack mark",
         }
     }

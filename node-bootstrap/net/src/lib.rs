@@ -8,9 +8,11 @@
 //! The `nft` program is the interface and not netlink: its text is stable across kernels, reads like the ruleset that operators list, and a
 //! transaction of a few elements takes about 10 ms with tens of thousands of elements loaded. `iptables` is never called and its tables never touched.
 
+pub mod address_guard;
 mod cidr;
 mod family;
 mod features;
+mod holder;
 mod netlink;
 pub mod nft;
 mod patch;
@@ -23,6 +25,7 @@ pub mod testing;
 pub use cidr::{Cidr, CidrError, alone};
 pub use family::Family;
 pub use features::{Feature, Features, KernelSupport, MissingFeature};
+pub use holder::Holder;
 pub use patch::Patch;
 pub use recheck::Recheck;
 pub use ruleset::{Chain, Ruleset, Set};

@@ -1,13 +1,14 @@
 //! Runs `nft`: a transaction in, all or nothing.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 pub use crate::netlink::generation;
 use crate::program::{self, ProgramError};
-use crate::{Family, Patch, Ruleset, netlink};
+use crate::{Family, Holder, Patch, Ruleset, netlink};
 
 /// A full ruleset of 10,000 services loads within a second; a program that takes this long hangs.
-const TIMEOUT: Duration = Duration::from_secs(60);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug, thiserror::Error)]
 pub enum NftError {
@@ -35,21 +36,39 @@ async fn nft(arguments: &[&str], input: &str) -> Result<String, NftError> {
     })
 }
 
-/// Keeps one table of the kernel equal to a ruleset.
+/// Keeps one table of the kernel equal to a ruleset, and with it the copy that survives a flush.
 ///
 /// What is believed to be loaded is held here. After a refused transaction (somebody flushed the ruleset, or removed the table) nothing is believed and
 /// the next one writes the whole table.
 pub struct LoadedTable {
-    loaded: Option<Ruleset>,
+    loaded: Option<Arc<Ruleset>>,
+    holder: Holder,
 }
 
 impl LoadedTable {
-    pub fn unknown() -> Self {
-        Self { loaded: None }
+    pub fn held_by(holder: Holder) -> Self {
+        Self { loaded: None, holder }
     }
 
     /// Brings the kernel to `wanted`: the difference when the loaded ruleset is known, else everything.
     pub async fn load(&mut self, wanted: Ruleset) -> Result<(), NftError> {
+        if self.loaded.as_deref() == Some(&wanted) {
+            return Ok(());
+        }
+        let wanted = Arc::new(wanted);
+        self.write(Arc::clone(&wanted)).await?;
+        self.holder.hold(&wanted).await;
+        Ok(())
+    }
+
+    /// Deletes the table (`ip NAME`) and its copy, also those of an earlier process.
+    pub async fn remove(&mut self, table: &str) -> Result<(), NftError> {
+        self.loaded = None;
+        self.holder.forget(table).await;
+        if exists(table).await? { apply(&Ruleset::new(table).render_removal()).await } else { Ok(()) }
+    }
+
+    async fn write(&mut self, wanted: Arc<Ruleset>) -> Result<(), NftError> {
         if let Some(loaded) = self.loaded.take() {
             let patch: Patch = wanted.diff(&loaded);
             match apply(&patch.render()).await {
@@ -71,6 +90,7 @@ impl LoadedTable {
     /// Forgets what is loaded when the kernel has no such table any more. True when it was gone.
     pub async fn verify(&mut self) -> Result<bool, NftError> {
         let Some(loaded) = &self.loaded else { return Ok(false) };
+        self.holder.repair(&loaded.table).await;
         let present = still_exists(&loaded.table).await?;
         if !present {
             self.loaded = None;

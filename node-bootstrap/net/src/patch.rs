@@ -26,6 +26,11 @@ impl Patch {
         Self { table: table.to_owned(), ..Self::default() }
     }
 
+    /// The same change of another table.
+    pub(crate) fn of_table(self, table: &str) -> Self {
+        Self { table: table.to_owned(), ..self }
+    }
+
     pub fn is_empty(&self) -> bool {
         self.sets.is_empty()
             && self.chains.is_empty()

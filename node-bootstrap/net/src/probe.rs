@@ -5,7 +5,7 @@
 use rustix::thread::UnshareFlags;
 
 use crate::nft::{self, NftError};
-use crate::{Chain, Family, Feature, Features, KernelSupport, MissingFeature, Ruleset};
+use crate::{Chain, Family, Feature, Features, KernelSupport, MissingFeature, Ruleset, holder};
 
 /// The probe could not run, so nothing is known about the kernel.
 #[derive(Debug, thiserror::Error)]
@@ -28,8 +28,11 @@ pub fn probe(rules: impl Fn(Family, Features) -> Vec<Ruleset> + Sync) -> Result<
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(NftError::Spawn)?;
         let mut support = KernelSupport::default();
         for family in Family::BOTH {
-            let load = |features| {
-                let transaction: String = rules(family, features).iter().chain([&minimal_table(family)]).map(Ruleset::render).collect();
+            let load = |features: Features| {
+                let mut transaction: String = rules(family, features).iter().chain([&minimal_table(family)]).map(Ruleset::render).collect();
+                if features.has(Feature::OwnedTables) {
+                    transaction += &holder::render_creation(&format!("{} wheelhouse-probe-held", family.keyword()));
+                }
                 runtime.block_on(nft::apply(&transaction))
             };
             support.missing.extend(missing_features(family, load)?);

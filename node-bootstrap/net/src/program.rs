@@ -64,7 +64,7 @@ pub fn run_blocking(program: &'static str, arguments: &[&str], input: &str) -> R
     printed(program, &ended.map_err(|error| ProgramError::Spawn(program, error))?)
 }
 
-fn command(program: &str, arguments: &[&str]) -> Command {
+pub(crate) fn command(program: &str, arguments: &[&str]) -> Command {
     let mut command = Command::new(program);
     command.args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     // A container runtime may start the CNI plugin without one.

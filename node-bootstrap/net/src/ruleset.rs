@@ -112,7 +112,7 @@ impl Ruleset {
         patch
     }
 
-    fn as_patch(&self) -> Patch {
+    pub(crate) fn as_patch(&self) -> Patch {
         self.diff(&Ruleset::new(self.table.clone()))
     }
 }

@@ -66,6 +66,11 @@ impl Namespace {
         })
     }
 
+    /// Like [`Namespace::enter`], on a runtime that ends with the work.
+    pub fn block_on<T: Send>(&self, work: impl AsyncFnOnce() -> T + Send) -> T {
+        self.enter(|| tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime starts").block_on(work()))
+    }
+
     /// Runs a program in it and answers what it prints; panics when it fails.
     pub fn run(&self, program: &str, arguments: &[&str], input: &str) -> String {
         self.enter(|| run(program, arguments, input))

@@ -11,14 +11,15 @@ use wheelhouse_base::{Clock, SystemClock, Timestamp};
 use wheelhouse_client::informer::{Change, Resource, forward};
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_net::nft::{self, NftError};
-use wheelhouse_net::{Cidr, Family, Feature, KernelSupport, Patch, Recheck, Ruleset};
+use wheelhouse_net::{Cidr, Family, Feature, Holder, KernelSupport, Patch, Recheck, Ruleset};
 use wheelhouse_runtime::{Metrics, Stop, Tasks};
 
+use crate::announce::Declared;
 use crate::facts::{NodeFacts, ServiceFacts, ServiceName, SliceFacts};
 use crate::health::{self, HealthServers, ProxyHealth, Rules};
 use crate::metrics::ProxyMetrics;
 use crate::planner::Planner;
-use crate::{TABLE, announce, conntrack, half_open};
+use crate::{TABLE, announce, conntrack, half_open, untranslated};
 
 /// Changes that wait for the planner. A slower planner slows the watches down.
 const CHANGES: usize = 256;
@@ -50,6 +51,8 @@ pub struct Config {
     pub own_addresses: BTreeSet<IpAddr>,
     /// Where `/healthz` and `/livez` are answered; upstream's port is 10256. None: nowhere.
     pub health_listen: Option<SocketAddr>,
+    /// Keeps the announced addresses closed through a firewall's reload.
+    pub holder: Holder,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -100,7 +103,10 @@ pub async fn run(
     let mut events = watch_all(&tasks, &client, &config.node_name, pod_ranges);
     let node = NodeFacts { name: config.node_name, zone: None };
     let (announced, addresses) = watch::channel(BTreeSet::new());
-    tasks.spawn("announce", announce::run(addresses, tasks.stop_signal()));
+    let (declared, ports) = watch::channel(None);
+    tasks.spawn("announce", announce::run(addresses, ports, config.holder, tasks.stop_signal()));
+    let (rewritten, cluster_ips) = watch::channel(BTreeSet::new());
+    tasks.spawn_until_stopped("untranslated connections", untranslated::run(cluster_ips));
     let (removed_endpoints, to_clean) = mpsc::channel(half_open::QUEUE);
     tasks.spawn_until_stopped("half-open connections", half_open::run(to_clean));
     let mut proxy = Proxy {
@@ -108,6 +114,8 @@ pub async fn run(
         removed_endpoints,
         measured: ProxyMetrics::new(metrics),
         announced,
+        declared,
+        rewritten,
         is_excluded: false,
         families: families(&kernel, &config.cluster_cidrs),
         planner: Planner::new(&kernel, node, &config.cluster_cidrs, config.own_addresses),
@@ -164,6 +172,10 @@ struct Proxy {
     is_loaded: bool,
     health: HealthServers,
     announced: watch::Sender<BTreeSet<IpAddr>>,
+    /// `None` until the Services are listed.
+    declared: watch::Sender<Option<Declared>>,
+    /// Receives the cluster IPs whenever the whole tables were written.
+    rewritten: watch::Sender<BTreeSet<IpAddr>>,
     /// The Node has the label that excludes it from load balancers.
     is_excluded: bool,
     status: watch::Sender<ProxyHealth>,
@@ -208,6 +220,7 @@ impl Proxy {
                 Err(_) => {}
             }
             if self.is_loaded {
+                announce::publish(&self.declared, Some(self.planner.declared()));
                 announce::publish(&self.announced, if self.is_excluded { BTreeSet::new() } else { self.planner.announceable() });
                 self.measured.caught_up();
             }
@@ -290,6 +303,7 @@ impl Proxy {
         });
         let commit = self.planner.commit();
         let whole = || transaction(&self.families, self.planner.rulesets().each_ref().map(Ruleset::render));
+        let mut is_whole = !self.is_loaded;
         let mut result = if self.is_loaded {
             nft::apply(&transaction(&self.families, commit.patches.each_ref().map(Patch::render))).await
         } else {
@@ -299,6 +313,7 @@ impl Proxy {
             tracing::warn!(message, "nftables tables were modified externally; rewriting them");
             self.metrics.counter("wheelhouse_proxy_refused_patches_total", "Incremental updates that nftables rejected.", &[]).increment();
             result = nft::apply(&whole()).await;
+            is_whole = true;
         }
         self.is_loaded = result.is_ok();
         if let Err(error) = result {
@@ -311,6 +326,9 @@ impl Proxy {
             status.rules = Rules::Current;
             status.last_updated = SystemClock.now();
         });
+        if is_whole {
+            self.rewritten.send_replace(self.planner.cluster_ips());
+        }
         if !commit.removed_tcp_endpoints.is_empty() {
             // If the queue is full, the entries expire by themselves.
             let _ = self.removed_endpoints.try_send(commit.removed_tcp_endpoints);

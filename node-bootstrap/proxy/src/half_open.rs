@@ -47,6 +47,6 @@ async fn delete(endpoints: &BTreeSet<IpAddr>) -> Result<(), ProgramError> {
 }
 
 /// The second `src=` of each line is where the reply is expected from.
-fn reply_sources(listed: &str) -> BTreeSet<IpAddr> {
+pub fn reply_sources(listed: &str) -> BTreeSet<IpAddr> {
     listed.lines().filter_map(|line| line.split(' ').filter_map(|word| word.strip_prefix("src=")).nth(1)?.parse().ok()).collect()
 }

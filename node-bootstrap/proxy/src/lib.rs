@@ -34,7 +34,9 @@ mod planner;
 mod resolve;
 mod rules;
 mod sample;
+mod untranslated;
 
+pub use announce::Declared;
 pub use driver::{Config, ProxyError, run};
 pub use facts::{NodeFacts, Protocol, ServiceFacts, ServiceName, SliceFacts};
 pub use planner::{Commit, Planner, StaleFlow};
@@ -44,6 +46,7 @@ pub use sample::sample_rules;
 pub const TABLE: &str = "wheelhouse-proxy";
 
 /// Removes everything that this crate ever writes to the kernel: for a node that leaves its cluster.
-pub async fn remove() -> Result<(), wheelhouse_net::nft::NftError> {
+pub async fn remove(holder: &wheelhouse_net::Holder) -> Result<(), wheelhouse_net::nft::NftError> {
+    announce::remove(holder).await?;
     wheelhouse_net::nft::remove_tables(&[TABLE]).await
 }

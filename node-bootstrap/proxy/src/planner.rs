@@ -5,6 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use wheelhouse_net::{Family, KernelSupport, Patch, Ruleset};
 
+use crate::announce::Declared;
 use crate::claims::Claims;
 use crate::facts::{NodeFacts, Protocol, ServiceFacts, ServiceName, SliceFacts};
 use crate::resolve::{ResolvedPort, resolve};
@@ -197,6 +198,29 @@ impl Planner {
             (facts.is_announced && (!facts.external_local || known.ready_on(&self.node).next().is_some())).then_some(&facts.load_balancer_ips)
         });
         served.flatten().copied().collect()
+    }
+
+    /// The ports at each external address. Several Services may share one.
+    pub fn declared(&self) -> Declared {
+        let mut declared = Declared::default();
+        for facts in self.planned() {
+            for address in facts.load_balancer_ips.iter().chain(&facts.external_ips) {
+                declared.ports.entry(*address).or_default().extend(facts.ports.iter().map(|port| (port.protocol.keyword(), port.port)));
+                if facts.health_check_port != 0 {
+                    declared.health_checks.entry(*address).or_default().insert((Protocol::Tcp.keyword(), facts.health_check_port));
+                }
+            }
+        }
+        declared
+    }
+
+    /// The cluster IPs that the rules translate.
+    pub fn cluster_ips(&self) -> BTreeSet<IpAddr> {
+        self.planned().flat_map(|facts| &facts.cluster_ips).filter(|address| !self.own.contains(address)).copied().collect()
+    }
+
+    fn planned(&self) -> impl Iterator<Item = &ServiceFacts> {
+        self.services.values().filter_map(|known| Some(&known.planned.as_ref()?.facts))
     }
 }
 

@@ -8,24 +8,26 @@
 #![allow(clippy::unwrap_used, reason = "all of this is tests, their helpers too")]
 
 #[path = "../../testing/api.rs"]
-mod api;
+pub(crate) mod api;
 
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
 
 use api::Api;
 use wheelhouse_net::testing::{Namespace, PATIENCE, SILENCE, ask, can_run, wait_for};
-use wheelhouse_net::{Family, Feature, KernelSupport, MissingFeature};
+use wheelhouse_net::{Family, Feature, Holder, KernelSupport, MissingFeature};
 use wheelhouse_proxy::Config;
 use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::shutdown::{StopHandle, stop_pair};
 
-struct World {
-    node: Namespace,
-    a: Namespace,
+pub(crate) struct World {
+    pub node: Namespace,
+    pub a: Namespace,
     b: Namespace,
-    outside: Namespace,
-    api: Api,
+    pub outside: Namespace,
+    pub api: Api,
+    holder: Holder,
+    pub pipes: tempfile::TempDir,
     metrics: Metrics,
     kernel: KernelSupport,
     pod_ranges: tokio::sync::watch::Sender<Vec<wheelhouse_net::Cidr>>,
@@ -33,7 +35,7 @@ struct World {
 }
 
 impl World {
-    fn new() -> Self {
+    pub fn new() -> Self {
         Self::without(&[])
     }
 
@@ -53,14 +55,16 @@ impl World {
         }
         node.ip("route add default via 192.0.2.100");
         outside.ip("route add 10.96.0.0/16 via 192.0.2.1");
+        let (holder, pipes) = (Holder::default(), tempfile::tempdir().unwrap());
         let mut world =
-            Self { node, a, b, outside, api: Api::start(), metrics: Metrics::default(), kernel, pod_ranges: Default::default(), proxy: None };
+            Self { node, a, b, outside, api: Api::start(), holder, pipes, metrics: Metrics::default(), kernel, pod_ranges: Default::default(), proxy: None };
         world.start_proxy();
         world
     }
 
     /// The proxy runs on one thread inside the node's namespace, as do the programs that it starts.
-    fn start_proxy(&mut self) {
+    pub fn start_proxy(&mut self) {
+        self.holder = Holder::attach(self.pipes.path()).unwrap();
         let (handle, stop) = stop_pair();
         let (client, path, metrics) = (self.api.client.clone(), self.node.path(), self.metrics.clone());
         let config = Config {
@@ -68,6 +72,7 @@ impl World {
             cluster_cidrs: vec!["10.244.0.0/16".into()],
             own_addresses: BTreeSet::new(),
             health_listen: Some("0.0.0.0:10256".parse().unwrap()),
+            holder: self.holder.clone(),
         };
         let kernel = self.kernel.clone();
         let pod_ranges = self.pod_ranges.subscribe();
@@ -79,7 +84,7 @@ impl World {
         self.proxy = Some((handle, thread));
     }
 
-    fn stop_proxy(&mut self) {
+    pub fn stop_proxy(&mut self) {
         let (handle, thread) = self.proxy.take().unwrap();
         handle.stop();
         thread.join().unwrap();
@@ -90,7 +95,7 @@ impl World {
         assert!(!self.metrics.render().contains("refused_patches"), "{}", self.metrics.render());
     }
 
-    fn put(&self, yaml: &str) {
+    pub fn put(&self, yaml: &str) {
         self.api.put(yaml);
     }
 
@@ -99,7 +104,7 @@ impl World {
     }
 
     /// Endpoints by the last number of their address and their node.
-    fn endpoints(&self, name: &str, protocol: &str, endpoints: &[(u8, &str)]) {
+    pub fn endpoints(&self, name: &str, protocol: &str, endpoints: &[(u8, &str)]) {
         let list: Vec<String> =
             endpoints.iter().map(|(last, node)| format!("{{addresses: [10.244.1.{last}], nodeName: {node}, conditions: {{ready: true}}}}")).collect();
         self.put(&format!(
@@ -366,6 +371,25 @@ fn datagrams_follow_the_endpoints() {
     world.assert_no_patch_was_refused();
 }
 
+#[test]
+fn connections_that_begin_while_the_table_is_missing_are_forgotten_when_it_returns() {
+    if !can_run() {
+        return;
+    }
+    let mut world = World::new();
+    world.service("web", "clusterIP: 10.96.0.50, ports: [{port: 80, targetPort: 8080}]");
+    world.endpoints("web", "TCP", &[(3, "n1")]);
+    World::until(&world.a, "10.96.0.50:80", &["b 10.244.1.2"]);
+    world.stop_proxy();
+    world.outside.ip("route del 10.96.0.0/16");
+    world.node.run("nft", &["flush ruleset; table ip firewall { chain f { type filter hook forward priority 0; ct state invalid drop; }; }"], "");
+    let entries = |world: &World| world.node.run("conntrack", &["-L", "-p", "tcp", "--reply-src", "10.96.0.50"], "").lines().count();
+    assert!(world.a.call("10.96.0.50:80", SILENCE).is_err());
+    assert_eq!(entries(&world), 1);
+    world.start_proxy();
+    wait_for(|| entries(&world), |entries| *entries == 0);
+}
+
 /// Sends a datagram with a destination options header from the given source address and prints the reply. The standard library cannot set
 /// `IPV6_DSTOPTS`.
 const SEND_WITH_EXTENSION_HEADER: &str = "
@@ -441,7 +465,7 @@ fn without_optional_features_cluster_ips_work_and_source_ranges_fail_closed() {
 }
 
 /// Adds IPv6 links from the node to the outside and to pod a.
-fn with_ipv6(world: World) -> World {
+pub(crate) fn with_ipv6(world: World) -> World {
     world.node.sysctl("net.ipv6.conf.all.forwarding", "1");
     world.node.sysctl("net.ipv6.conf.default.accept_dad", "0");
     world.node.join("eth1", "2001:db8::1/64", &world.outside, "eth1", "2001:db8::100/64");

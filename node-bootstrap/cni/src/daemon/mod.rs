@@ -35,7 +35,7 @@ use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_kinds::fleet::cluster::settings::PodEncryption;
 use wheelhouse_net::nft::{LoadedTable, NftError};
 use wheelhouse_net::program::ProgramError;
-use wheelhouse_net::{Cidr, Family, KernelSupport, Recheck};
+use wheelhouse_net::{Cidr, Family, Holder, KernelSupport, Recheck};
 use wheelhouse_runtime::{Stop, Tasks};
 
 pub use fabric::{Fabric, NodeNetwork, Routing, plan as plan_fabric};
@@ -82,6 +82,8 @@ pub struct Config {
     pub data_directory: PathBuf,
     /// The DNS service's addresses on this node: isolated pods may ask there.
     pub dns: Vec<IpAddr>,
+    /// Keeps the rules through a firewall's reload.
+    pub holder: Holder,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -128,7 +130,7 @@ pub async fn run(
     report: watch::Sender<Report>,
     mut stop: Stop,
 ) {
-    let joiner = Joiner::new(client.clone(), settings.borrow_and_update().clone());
+    let joiner = Joiner::new(client.clone(), settings.borrow_and_update().clone(), &config.holder);
     let tasks = Tasks::new("network");
     tasks.spawn("firewall", firewall::keep_open(pod_ranges.clone(), tasks.stop_signal()));
     let (sender, mut events) = mpsc::channel(CHANGES);
@@ -185,6 +187,7 @@ struct Network {
 
 impl Network {
     fn new(config: Config, support: KernelSupport, joiner: Joiner, peers: Peers, report: watch::Sender<Report>) -> Self {
+        let rules = Family::BOTH.map(|_| LoadedTable::held_by(config.holder.clone()));
         Self {
             config,
             support,
@@ -198,7 +201,7 @@ impl Network {
             policies: None,
             owners: Owners::default(),
             starting: Vec::new(),
-            rules: [LoadedTable::unknown(), LoadedTable::unknown()],
+            rules,
             fabric_is_stale: true,
             rules_are_stale: false,
         }

@@ -9,12 +9,13 @@ use serde_json::{Value, json};
 use wheelhouse_client::{Client, PatchKind};
 use wheelhouse_kinds::fleet::cluster::settings::PodEncryption;
 use wheelhouse_net::nft::{LoadedTable, NftError};
-use wheelhouse_net::{Family, Feature, KernelSupport};
+use wheelhouse_net::{Family, Feature, Holder, KernelSupport};
 use wheelhouse_tenant_types::mesh::{KEY, MeshNode};
 
 use super::mesh::{self, Facts, Settings, Tunnel, with_mesh_rules};
 use super::tunnel_guard::with_tunnel_guard;
 use super::{Config, Known, NetworkError, NodeNetwork, Report, blocking, kernel, report};
+use crate::plugin::with_loopback_guard;
 use crate::programs::Programs;
 
 /// Policies wait meanwhile.
@@ -64,8 +65,8 @@ impl Snapshot {
 }
 
 impl Joiner {
-    pub fn new(client: Client, settings: Settings) -> Self {
-        let masquerade = [LoadedTable::unknown(), LoadedTable::unknown()];
+    pub fn new(client: Client, settings: Settings, holder: &Holder) -> Self {
+        let masquerade = Family::BOTH.map(|_| LoadedTable::held_by(holder.clone()));
         Self {
             client,
             settings,
@@ -152,6 +153,8 @@ impl Joiner {
             if support.features(family).has(Feature::Masquerade) {
                 let rules = kernel::masquerade(family, &snapshot.networks[snapshot.own].pod_cidrs, facts.pod_ranges);
                 let rules = with_tunnel_guard(rules, family, &snapshot.networks);
+                // The table of host ports has this guard too, but no copy that survives a flush.
+                let rules = with_loopback_guard(rules, family);
                 table.load(with_mesh_rules(rules, family, facts.settings.encryption, facts.me, facts.nodes, self.mtu)).await?;
             }
         }

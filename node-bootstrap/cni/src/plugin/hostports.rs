@@ -67,13 +67,20 @@ pub fn frame(family: Family, features: Features) -> Ruleset {
     if family == Family::V4 {
         // Nor can a pod answer the node's loopback address.
         callers.push(format!("ct status dnat ip saddr {} masquerade", family.loopback()));
-        let strangers = [format!("iifname \"{BRIDGE}\" ip daddr {} drop", family.loopback())];
-        frame.chains.insert("guard".into(), Chain::base("type filter hook prerouting priority raw; policy accept;", strangers));
     }
     if features.has(Feature::Masquerade) {
         frame.chains.insert("postrouting".into(), Chain::base("type nat hook postrouting priority srcnat; policy accept;", callers));
     }
-    frame
+    with_loopback_guard(frame, family)
+}
+
+/// Keeps pods from the node's loopback addresses, which [`reach_from_loopback`] makes routable.
+pub fn with_loopback_guard(mut table: Ruleset, family: Family) -> Ruleset {
+    if family == Family::V4 {
+        let strangers = [format!("iifname \"{BRIDGE}\" ip daddr {} drop", family.loopback())];
+        table.chains.insert("guard".into(), Chain::base("type filter hook prerouting priority raw; policy accept;", strangers));
+    }
+    table
 }
 
 /// The table for a kernel with these features, if it supports host ports.

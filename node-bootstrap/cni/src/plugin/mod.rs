@@ -16,7 +16,7 @@ use crate::gate;
 use crate::programs::{self, Programs};
 use attach::Wiring;
 pub(crate) use attach::{HOST_PREFIX, derived_mac, ensure_bridge, forward_ipv6, host_interface, is_host_interface, port_lines};
-pub(crate) use hostports::{TABLE as HOST_PORTS, reopen as reopen_host_ports, sample_rules as host_port_rules};
+pub(crate) use hostports::{TABLE as HOST_PORTS, reopen as reopen_host_ports, sample_rules as host_port_rules, with_loopback_guard};
 pub(crate) use ipam::owners as address_owners;
 use ipam::{Ipam, IpamError};
 use protocol::{Attachment, CniError, Environment, NetworkConfig, code, names_families, versions};

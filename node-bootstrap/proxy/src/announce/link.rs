@@ -40,6 +40,21 @@ struct Assigned {
     local: IpAddr,
     prefixlen: u8,
     valid_life_time: u64,
+    preferred_life_time: u64,
+}
+
+async fn interfaces() -> io::Result<Vec<Interface>> {
+    Ok(serde_json::from_str(&program::run("ip", &["-json", "address"], "", PROGRAM_TIMEOUT).await.map_err(io::Error::other)?)?)
+}
+
+/// The addresses that [`Link::add`] has put on the machine and that are still there, also those of an earlier agent.
+pub(super) async fn announced() -> io::Result<BTreeMap<IpAddr, Link>> {
+    let is_announced = |assigned: &Assigned| {
+        let is_alone = format!("{}/{}", assigned.local, assigned.prefixlen) == alone(&assigned.local);
+        is_alone && assigned.valid_life_time <= LIFETIME_SECONDS && assigned.preferred_life_time == 0
+    };
+    let of_link = |Interface { link, addr_info }| addr_info.into_iter().filter(is_announced).map(move |assigned| (assigned.local, link.clone()));
+    Ok(interfaces().await?.into_iter().flat_map(of_link).collect())
 }
 
 /// Addresses by the link whose subnet contains them.
@@ -51,8 +66,7 @@ pub(super) async fn place(addresses: &BTreeSet<IpAddr>) -> io::Result<Placement>
     if addresses.is_empty() {
         return Ok(placement);
     }
-    let interfaces: Vec<Interface> =
-        serde_json::from_str(&program::run("ip", &["-json", "address"], "", PROGRAM_TIMEOUT).await.map_err(io::Error::other)?)?;
+    let interfaces = interfaces().await?;
     let assigned = interfaces.iter().flat_map(|interface| interface.addr_info.iter().map(move |assigned| (&interface.link, assigned)));
     let own: Vec<(&Link, IpAddr, Cidr)> = assigned
         .filter(|(_, assigned)| assigned.valid_life_time > LIFETIME_SECONDS)
@@ -68,6 +82,9 @@ pub(super) async fn place(addresses: &BTreeSet<IpAddr>) -> io::Result<Placement>
 
 /// Runs commands from [`Link::add`] and [`Link::remove`], and continues after one that fails.
 pub(super) async fn apply(commands: &str) -> io::Result<()> {
+    if commands.is_empty() {
+        return Ok(());
+    }
     program::run("ip", &["-force", "-batch", "-"], commands, PROGRAM_TIMEOUT).await.map(drop).map_err(io::Error::other)
 }
 

@@ -1,13 +1,14 @@
 //! Announces the addresses of LoadBalancer Services on the node's links, each from one node at a time.
 //!
 //! ```text
-//! addresses that this node can serve -> locate: their links -> elect: heartbeats on each link -> configure: ip address, ARP, NDP
+//! addresses that this node can serve -> locate: their links -> elect: heartbeats on each link -> configure: guard, ip address, ARP, NDP
 //! ```
 //!
 //! The election does not involve the API server, so failover works during an outage of the control plane. The stages run concurrently, so that a slow
 //! program delays no heartbeat. Without addresses they all sleep, and no socket is open.
 
 mod election;
+mod guard;
 mod link;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,9 +18,13 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
 use tokio::task::JoinSet;
+use wheelhouse_net::nft::NftError;
+use wheelhouse_net::{Family, Holder, Recheck};
 use wheelhouse_runtime::Stop;
 
 use election::Election;
+pub use guard::Declared;
+use guard::Guard;
 use link::{Link, Placement};
 
 const HEARTBEAT: Duration = Duration::from_millis(200);
@@ -33,10 +38,22 @@ const MAX_HEARTBEATS_PER_TICK: usize = 4096;
 /// The link of each held address, and when the node last claimed it.
 type Held = BTreeMap<IpAddr, (Link, Instant)>;
 
-pub async fn run(addresses: watch::Receiver<BTreeSet<IpAddr>>, mut stop: Stop) {
+pub async fn run(addresses: watch::Receiver<BTreeSet<IpAddr>>, declared: watch::Receiver<Option<Declared>>, holder: Holder, mut stop: Stop) {
     let (placed, placement) = watch::channel(Placement::new());
     let (won, held) = watch::channel(Held::new());
-    stop.or(async { tokio::join!(locate(addresses, placed), elect(placement, won), configure(held)) }).await;
+    stop.or(async { tokio::join!(locate(addresses, placed), elect(placement, won), configure(held, declared, holder)) }).await;
+}
+
+/// Removes the addresses that an agent has left, and then their guard.
+pub async fn remove(holder: &Holder) -> Result<(), NftError> {
+    let withdrawal = async { link::apply(&link::announced().await?.iter().map(|(address, link)| link.remove(address)).collect::<String>()).await };
+    if let Err(error) = withdrawal.await {
+        tracing::warn!(%error, "failed to remove the load balancer addresses; they expire by themselves");
+    }
+    for family in Family::BOTH {
+        Guard::new(family, holder.clone()).cover(&BTreeSet::new(), &Declared::default()).await?;
+    }
+    Ok(())
 }
 
 /// Sends a value only if it differs from the last one.
@@ -103,11 +120,41 @@ fn exchange(socket: &UdpSocket, election: &mut Election, addresses: &BTreeSet<Ip
     }
 }
 
-async fn configure(mut input: watch::Receiver<Held>) {
+/// An address is guarded from before it is added until the kernel no longer has it. An earlier agent's guard stays until the Services are listed.
+async fn configure(mut input: watch::Receiver<Held>, mut declared: watch::Receiver<Option<Declared>>, holder: Holder) {
     let mut held = Held::new();
     let mut notifications = JoinSet::new();
-    while next(&mut input, RENEWAL, held.is_empty()).await {
+    let mut guards = Family::BOTH.map(|family| (family, Guard::new(family, holder.clone())));
+    let mut recheck = Recheck::every(RENEWAL);
+    // What the machine may have. `None` until that was read, because an earlier agent's addresses outlive it.
+    let mut present: Option<BTreeSet<IpAddr>> = None;
+    loop {
+        let is_idle = held.is_empty() && present.as_ref().is_some_and(BTreeSet::is_empty);
+        tokio::select! {
+            Ok(()) = input.changed() => {}
+            Ok(()) = declared.changed() => {}
+            () = recheck.due(), if !is_idle => {}
+            else => return,
+        }
+        let Some(ports) = declared.borrow_and_update().clone() else { continue };
+        if present.as_ref().is_none_or(|present| present.iter().any(|address| !held.contains_key(address))) {
+            match link::announced().await {
+                Ok(announced) => present = Some(announced.into_keys().collect()),
+                Err(error) => tracing::warn!(%error, "failed to list the network interfaces; retrying"),
+            }
+        }
         let previous = std::mem::replace(&mut held, input.borrow_and_update().clone());
+        let Some(present) = &mut present else {
+            held.clear();
+            continue;
+        };
+        present.extend(held.keys());
+        for (family, guard) in &mut guards {
+            if let Err(error) = guard.cover(present, &ports).await {
+                tracing::error!(%error, "failed to close the node's ports at the load balancer addresses; withdrawing them and retrying");
+                held.retain(|address, _| Family::of(address) != *family);
+            }
+        }
         let removals = previous.iter().filter(|(address, _)| !held.contains_key(address)).map(|(address, (link, _))| link.remove(address));
         let commands: String = removals.chain(held.iter().map(|(address, (link, _))| link.add(address))).collect();
         if let Err(error) = link::apply(&commands).await {
