@@ -1,6 +1,6 @@
 //! Where new ids and secrets come from.
 //!
-//! A request of the REST API draws from the system's generator. A form of the console draws from the token that the form was served with: sent twice,
+//! A request draws from the system's generator. The console's form for signing up draws from the token that the form was served with: sent twice,
 //! it asks for the same names, finds them made, and shows the same secret, in whichever process it arrives. So nothing need be remembered
 //! between the two. A request with an `Idempotency-Key` draws from that key in the same way. What was made too long ago is not shown again.
 

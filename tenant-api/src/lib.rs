@@ -77,6 +77,7 @@ pub fn router(app: App) -> Router {
         .layer(axum::middleware::from_fn_with_state(app.clone(), limits::per_address))
         .layer(axum::middleware::from_fn_with_state(Arc::clone(&app.account_log), record::observe))
         .layer(axum::middleware::from_fn(kubernetes::as_status))
+        .layer(axum::middleware::from_fn_with_state(app.clone(), console::finish_forms))
         .layer(axum::middleware::from_fn_with_state(app.clone(), console::as_pages))
         .with_state(app)
 }

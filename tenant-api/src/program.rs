@@ -60,6 +60,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
         });
     }
     background.spawn_until_stopped("live", Arc::clone(&app.live).run(app.system.clone()));
+    background.spawn_until_stopped("console records", crate::console::sweep_regularly(app.clone()));
     let live = Arc::clone(&app.live);
     let stop = async move {
         stop_requested.await;

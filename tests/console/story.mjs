@@ -122,6 +122,9 @@ async function story(browser) {
   await page.getByRole("button", { name: "Copy command that joins a machine" }).click();
   check((await page.evaluate(() => navigator.clipboard.readText())) === command, "the command is copied");
   await look(page, "node-tokens");
+  const [script] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: "Download a join script" }).click()]);
+  check(script.suggestedFilename() === "join.sh", `it is called ${script.suggestedFilename()}`);
+  await page.getByRole("cell", { name: "join script" }).waitFor();
 
   await page.getByRole("link", { name: "Nodes", exact: true }).click();
   await page.getByText("Pods need a node").waitFor();
@@ -215,9 +218,16 @@ async function story(browser) {
 
   await page.getByRole("link", { name: "API keys" }).click();
   await page.getByLabel("Description").fill("CI");
-  await page.getByRole("button", { name: "Create API key" }).click();
+  await page.getByRole("button", { name: "Create API key" }).dblclick();
   const second = await page.locator("#secret").textContent();
   await look(page, "api-keys");
+  await page.goto("/usage");
+  await page.goBack();
+  await page.getByText("no longer available").waitFor();
+  await page.reload();
+  check(!(await page.content()).includes(second), "Back and a reload do not show the key again");
+  check((await page.getByRole("cell", { name: "CI", exact: true }).count()) === 1, "a double click, Back and a reload make one key");
+  await look(page, "api-keys-reloaded");
 
   // Somebody else, with the second key, in a browser without scripts first and then with them.
   const plain = await open(browser, { javaScriptEnabled: false });

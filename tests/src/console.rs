@@ -21,9 +21,11 @@ impl Console {
         self.0.get(path)
     }
 
+    /// Follows a redirect to the form's result, and no other.
     pub fn submit(&self, action: &str, fields: &[(&str, &str)]) -> Answer {
         let page = self.get("/new-cluster");
-        self.0.send(&Request::form(action, &[fields, &[("idempotency-key", hidden_value(&page, "idempotency-key"))]].concat()))
+        let answer = self.0.send(&Request::form(action, &[fields, &[("idempotency-key", hidden_value(&page, "idempotency-key"))]].concat()));
+        if answer.header("location").contains("result=") { self.get(answer.header("location")) } else { answer }
     }
 }
 

@@ -2,6 +2,9 @@
 //!
 //! `tests/console/story.mjs` is that person. Its screenshots lie in `artefacts/console` beside the programs, or where `WHEELHOUSE_ARTEFACTS` says.
 
+#[path = "console/once.rs"]
+mod once;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
@@ -71,7 +74,13 @@ impl Browser {
         self.post(action, &token, fields)
     }
 
+    /// Follows a redirect to the form's result, and no other.
     fn post(&mut self, action: &str, token: &str, fields: &[(&str, &str)]) -> Answer {
+        let answer = self.post_only(action, token, fields);
+        if answer.header("location").contains("result=") { self.get(answer.header("location")) } else { answer }
+    }
+
+    fn post_only(&mut self, action: &str, token: &str, fields: &[(&str, &str)]) -> Answer {
         let fields = [fields, &[("idempotency-key", token)]].concat();
         self.send(&Request::form(action, &fields), &["Sec-Fetch-Site: same-origin"])
     }
@@ -341,9 +350,13 @@ fn signing_up_twice_is_once(api: &Https) {
     let token = browser.token("/sign-up");
     let fields = [("name", "twice"), ("email", "twice@example.com")];
     let mut again = browser.clone();
-    let (once, twice) = (browser.post("/sign-up", &token, &fields), again.post("/sign-up", &token, &fields));
-    assert_eq!((once.status, twice.status), (200, 200), "{once:?} {twice:?}");
-    assert_eq!(text_of(&once, "secret"), text_of(&twice, "secret"), "whichever answer arrives shows the key");
+    let mut later = browser.clone();
+    let (first, second) = (browser.post_only("/sign-up", &token, &fields), again.post_only("/sign-up", &token, &fields));
+    assert_eq!((first.status, first.header("location")), (303, second.header("location")), "{first:?} {second:?}");
+    let once = again.get(second.header("location"));
+    let reloaded = again.get(second.header("location"));
+    assert!(again.get(reloaded.header("location")).body.contains("shown only once: if you have missed"), "{reloaded:?}");
+    assert_eq!((later.post("/sign-up", &token, &fields).status, later.cookies.contains_key(SESSION)), (303, false), "a late repeat gets nothing");
     let keys = api.with_bearer(&text_of(&once, "secret")).get("/v1/api-keys").json();
     assert_eq!(keys["items"].as_array().map(Vec::len), Some(1), "{keys}");
     assert_eq!(again.get("/clusters").status, 200, "who signed up is signed in");
@@ -374,7 +387,7 @@ fn forged_forms_are_refused(api: &Https, other: &Https) {
     assert_eq!(api.get("/v1/api-keys").json(), before, "nothing was made");
     let host = format!("Origin: https://{}:{}", api.server_name, api.address.rsplit(':').next().unwrap_or_default());
     let answer = browser.send(&fields(&token), &["Sec-Fetch-Site: same-origin", &host]);
-    assert_eq!(answer.status, 200, "our own page may: {answer:?}");
+    assert_eq!(answer.status, 303, "our own page may: {answer:?}");
     let id = api.get("/v1/api-keys").json()["items"].as_array().into_iter().flatten().find(|key| key["description"] == "forged").expect("made")["id"]
         .clone();
     let path = format!("/api-keys/{}/revoke", id.as_str().unwrap_or_default());
@@ -416,9 +429,9 @@ fn forms_sent_twice_create_once(tenant: &Tenant) {
     let count = |path: &str| api.get(path).json()["items"].as_array().map_or(0, Vec::len);
     let cases = [
         ("/new-cluster", "/new-cluster", "/v1/clusters", &[("name", "twin")][..], ""),
-        ("/api-keys", "/api-keys", "/v1/api-keys", &[("description", "twice")], "secret"),
+        ("/api-keys", "/api-keys", "/v1/api-keys", &[("description", "twice")], "id=\"secret\""),
         ("/clusters/alpha/node-tokens", "/clusters/alpha/node-tokens", "/v1/clusters/alpha/node-tokens", &[], "join-command"),
-        ("/clusters/alpha/kubeconfigs", "/clusters/alpha/kubeconfigs", "/v1/clusters/alpha/kubeconfigs", &[("ttlSeconds", "3600")], ""),
+        ("/clusters/alpha/kubeconfigs", "/clusters/alpha/kubeconfigs", "/v1/clusters/alpha/kubeconfigs", &[("ttlSeconds", "3600")], "client-key-data"),
         (
             "/clusters/alpha/new-node-group",
             "/clusters/alpha/new-node-group",
@@ -430,12 +443,12 @@ fn forms_sent_twice_create_once(tenant: &Tenant) {
     for (page, action, list, fields, secret) in cases {
         let before = count(list);
         let token = browser.token(page);
-        let (once, twice) = (browser.post(action, &token, fields), browser.post(action, &token, fields));
-        assert_eq!(once.status, twice.status, "{action}: {once:?} {twice:?}");
-        assert!(once.status == 200 || once.status == 303, "{action}: {once:?}");
+        let (once, twice) = (browser.post_only(action, &token, fields), browser.post_only(action, &token, fields));
+        assert_eq!((once.status, twice.status, once.header("location")), (303, 303, twice.header("location")), "{action}: {once:?} {twice:?}");
         assert_eq!(count(list), before + 1, "{action} twice");
         if !secret.is_empty() {
-            assert_eq!(text_of(&once, secret), text_of(&twice, secret), "{action}");
+            let shows = [(); 2].map(|()| browser.get(twice.header("location")).body.contains(secret));
+            assert_eq!(shows, [true, false], "{action} shows its secret once");
         }
         // From another page it is another form: a second one is made, but where a name is taken.
         let named = fields.iter().any(|(name, _)| *name == "name");
@@ -525,14 +538,24 @@ fn sessions_outlive_processes(service: &Service, api: &Https) {
     let answer = until("another process answers", SOON, || Some(through.clone().get("/clusters")).filter(|answer| answer.status != 0));
     assert_eq!(answer.status, 200, "another process knows the session: {answer:?}");
     let fields = [("description", "over two processes")];
-    let (once, twice) = (browser.post("/api-keys", &token, &fields), through.clone().post("/api-keys", &token, &fields));
-    assert_eq!((once.status, text_of(&once, "secret")), (200, text_of(&twice, "secret")), "a form is sent once over all processes");
+    let mut senders = [browser.clone(), through.clone(), browser.clone(), through.clone()];
+    let answers = std::thread::scope(|scope| {
+        let sent = senders.each_mut().map(|sender| scope.spawn(|| sender.post_only("/api-keys", &token, &fields)));
+        sent.map(|thread| thread.join().expect("the form is sent"))
+    });
+    let location = answers[0].header("location");
+    assert!(answers.iter().all(|answer| answer.status == 303 && answer.header("location") == location), "{answers:?}");
+    let key = api.with_bearer(&text_of(&through.clone().get(location), "secret"));
+    assert!(!browser.get(location).body.contains("whr_"), "the key is shown once over all processes");
+    assert_eq!(key.send(&Request::new("DELETE", "/v1/whoami", "")).status, 204);
 
     process.signal("KILL").expect("the API takes a signal");
     let restarted = || Process::of_api(&service.data(), &api.address).filter(|now| *now != process);
     until("the API is started again", SOON, restarted);
     let answer = until("the API answers again", SOON, || Some(browser.get("/clusters")).filter(|answer| answer.status != 0));
     assert_eq!(answer.status, 200, "a session outlives the process that began it");
+    assert_eq!(browser.post_only("/api-keys", &token, &fields).header("location"), location);
+    assert!(!api.get("/v1/api-keys").body.contains("over two processes"), "one key was made, and a repeat does not replace it");
 }
 
 /// A second process of the tenant API beside the one that `up` runs.

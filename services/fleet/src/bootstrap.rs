@@ -10,7 +10,8 @@ use wheelhouse_kinds::fleet::{Cluster, GROUP, Object, SYSTEM_NAMESPACE, audit_po
 use wheelhouse_tenant_types::{agent_offer, provider_grants};
 
 use crate::names::{
-    CLUSTER_ADMINS_GROUP, HOSTS_GROUP, NODE_BOOTSTRAPPERS_GROUP, NODE_GROUP_ACCESS_NAMESPACE, NODE_GROUPS_USER, OPERATORS_GROUP, SERVICE_SETTINGS,
+    CLUSTER_ADMINS_GROUP, CONSOLE_NAMESPACE, HOSTS_GROUP, NODE_BOOTSTRAPPERS_GROUP, NODE_GROUP_ACCESS_NAMESPACE, NODE_GROUPS_USER, OPERATORS_GROUP,
+    SERVICE_SETTINGS,
 };
 
 /// What a tenant may do in its namespace, through the tenant API.
@@ -48,14 +49,18 @@ fn binding(name: &str, role: &str, subjects: Value) -> Wanted {
     Wanted { resource: CLUSTER_ROLE_BINDINGS, namespace: "", object }
 }
 
-/// What the controllers of node groups may do in one namespace: a Role and its binding.
-fn node_groups_in(namespace: &'static str, rules: Value) -> [Wanted; 2] {
-    const NAME: &str = NODE_GROUPS_USER;
-    let metadata = json!({"name": NAME, "namespace": namespace});
+/// What a user may do in one namespace: a Role of its name, and the binding.
+fn rights_in(name: &str, namespace: &'static str, rules: Value) -> [Wanted; 2] {
+    let metadata = json!({"name": name, "namespace": namespace});
     let role = json!({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "Role", "metadata": metadata, "rules": rules});
-    let role_ref = json!({"apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": NAME});
-    let binding = json!({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "RoleBinding", "metadata": metadata, "subjects": user(NAME), "roleRef": role_ref});
+    let role_ref = json!({"apiGroup": "rbac.authorization.k8s.io", "kind": "Role", "name": name});
+    let binding = json!({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "RoleBinding", "metadata": metadata, "subjects": user(name), "roleRef": role_ref});
     [Wanted { resource: ROLES, namespace, object: role }, Wanted { resource: ROLE_BINDINGS, namespace, object: binding }]
+}
+
+/// What the controllers of node groups may do in one namespace.
+fn node_groups_in(namespace: &'static str, rules: Value) -> [Wanted; 2] {
+    rights_in(NODE_GROUPS_USER, namespace, rules)
 }
 
 fn user(name: &str) -> Value {
@@ -117,14 +122,20 @@ pub fn system_cluster() -> Vec<Wanted> {
         SYSTEM_NAMESPACE,
         json!([{"apiGroups": ["coordination.k8s.io"], "resources": ["leases"], "verbs": ["get", "create", "update"]}]),
     );
+    let console = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": CONSOLE_NAMESPACE}});
+    let [records, records_bound] =
+        rights_in(TENANT_API_USER, CONSOLE_NAMESPACE, json!([{"apiGroups": [""], "resources": ["configmaps"], "verbs": all}]));
     vec![
         Wanted { resource: ("", "v1", "namespaces"), namespace: "", object: namespace },
+        Wanted { resource: ("", "v1", "namespaces"), namespace: "", object: console },
         Wanted { resource: ("", "v1", "namespaces"), namespace: "", object: accesses },
         Wanted { resource: ("", "v1", "configmaps"), namespace: SYSTEM_NAMESPACE, object: settings },
         access,
         access_bound,
         leases,
         leases_bound,
+        records,
+        records_bound,
         role(
             NODE_GROUPS_USER,
             json!([

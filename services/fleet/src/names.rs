@@ -41,6 +41,9 @@ pub const NODE_GROUPS_USER: &str = wheelhouse_access::admission::node_groups::US
 /// Where the system cluster keeps those controllers' credentials for hosted clusters: one Secret for each, named by the cluster's id.
 pub const NODE_GROUP_ACCESS_NAMESPACE: &str = "wheelhouse-node-groups";
 
+/// Where the tenant API records the console's used forms and ended sessions, in ConfigMaps.
+pub const CONSOLE_NAMESPACE: &str = "wheelhouse-console";
+
 /// The ConfigMap in `wheelhouse-system` with the settings that all hosts share.
 pub const SERVICE_SETTINGS: &str = "service-settings";
 

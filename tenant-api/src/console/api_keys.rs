@@ -11,12 +11,14 @@ use wheelhouse_tenant_types::{ApiKey, ApiKeyRequest, Items, NewApiKey, Scope};
 
 use super::cluster_list::Done;
 use super::form::Submitted;
+use super::form::result::{Content, Shown};
 use super::grant;
 use super::maintenance::{ttl_field, typed_seconds};
 use super::parts::{ACTIONS, choice, confirmed, copyable, data_table, description_field, done, hidden, more, time, titled, trouble};
 use super::session::Session;
 use super::sign_in::Nothing;
 use crate::api_keys;
+use crate::draw::Draw;
 use crate::pages::Page;
 use crate::problem::Problem;
 use crate::time_to_live;
@@ -64,7 +66,7 @@ struct Outcome<'a> {
     done: Option<&'a str>,
     fields: NewKey,
     problem: Option<&'a Problem>,
-    made: Option<&'a NewApiKey>,
+    result: Shown,
 }
 
 struct View<'a> {
@@ -81,7 +83,7 @@ fn view(view: &View<'_>) -> Markup {
         h1 { "API keys" }
         p.lead { "API keys authenticate you in the console, the CLI, Terraform and the REST API." }
         (done(view.outcome.done))
-        @if let Some(made) = view.outcome.made { (fresh(made)) }
+        (view.outcome.result)
         div.columns.uneven {
             (titled("list", "Keys", html! {
                 (table(&view.list.items, view.own, view.token))
@@ -151,6 +153,7 @@ fn table(keys: &[ApiKey], own: &str, token: Option<&str>) -> Markup {
 
 async fn shown(session: &Session, query: &Page, outcome: Outcome<'_>) -> Result<Response, Problem> {
     let list = api_keys::all(&session.caller, query).await?;
+    let outcome = Outcome { result: session.take_result().await?, ..outcome };
     let account = session.account();
     let token = (session.caller.account_role() == Some(Role::Owner)).then_some(account.token.as_str());
     let body = view(&View { token, list: &list, own: &session.caller.key().id, outcome: &outcome });
@@ -162,10 +165,10 @@ pub async fn page(session: Session, Query(query): Query<Page>, Query(after): Que
 }
 
 pub async fn submit(form: Submitted<Session, NewKey>) -> Result<Response, Problem> {
-    let Submitted { holder: session, fields, once } = form;
-    let made = async { api_keys::make(&session.app, &session.caller, &fields.request()?, &mut once.draw(&session.app)?).await };
+    let Submitted { holder: session, fields, .. } = form;
+    let made = async { api_keys::make(&session.app, &session.caller, &fields.request()?, &mut Draw::fresh()).await };
     match made.await {
-        Ok(made) => shown(&session, &Page::default(), Outcome { made: Some(&made), ..Outcome::default() }).await,
+        Ok(made) => Ok(Content::Secret(fresh(&made).into_string()).shown_at("/api-keys")),
         Err(problem) => shown(&session, &Page::default(), Outcome { fields, problem: Some(&problem), ..Outcome::default() }).await,
     }
 }
@@ -199,7 +202,7 @@ mod tests {
     fn a_new_key_is_shown_and_no_other() {
         let list = Items { items: vec![], next: None };
         let made = NewApiKey { key: ApiKey { id: "a".into(), ..ApiKey::default() }, text: "whk_a_secret".into() };
-        let page = |made| view(&View { token: Some("t"), list: &list, own: "", outcome: &Outcome { made, ..Outcome::default() } }).into_string();
-        assert!(page(Some(&made)).contains("whk_a_secret") && !page(None).contains("whk_"));
+        let page = |result| view(&View { token: Some("t"), list: &list, own: "", outcome: &Outcome { result, ..Outcome::default() } }).into_string();
+        assert!(page(Shown::Found(Content::Secret(fresh(&made).into_string()))).contains("whk_a_secret") && !page(Shown::Gone).contains("whk_"));
     }
 }

@@ -10,6 +10,7 @@ use wheelhouse_tenant_types::{Destination, DestinationRequest, DestinationState,
 
 use super::cluster_list::Done;
 use super::form::Submitted;
+use super::form::result::{Content, Shown};
 use super::parts::{ACTIONS, Field, choice, confirmed, data_table, done, empty, field, hidden, time, titled, trouble};
 use super::session::Session;
 use super::sign_in::Nothing;
@@ -61,7 +62,7 @@ struct Outcome<'a> {
     done: Option<&'a str>,
     refused: Option<(&'a NewDestination, &'a Problem)>,
     /// Why a test event was not accepted.
-    failed_test: Option<&'a str>,
+    failed_test: Shown,
 }
 
 fn view(token: &str, all: &[Destination], is_owner: bool, outcome: &Outcome<'_>) -> Markup {
@@ -69,7 +70,7 @@ fn view(token: &str, all: &[Destination], is_owner: bool, outcome: &Outcome<'_>)
         h1 { "Destinations" }
         p.lead { "A destination receives audit events and notifications, in order and at least once." }
         (done(outcome.done))
-        @if let Some(message) = outcome.failed_test { div.trouble role="alert" { p.what { "The test failed" } p { (message) } } }
+        (outcome.failed_test)
         (titled("list", "Receivers", html! {
             @if all.is_empty() {
                 (empty("No destinations yet", html! { p { "Add one to keep the audit log, or to hear when a cluster is down." } }))
@@ -154,7 +155,7 @@ async fn shown(session: &Session, outcome: Outcome<'_>) -> Result<Response, Prob
 }
 
 pub async fn page(session: Session, Query(after): Query<Done>) -> Result<Response, Problem> {
-    shown(&session, Outcome { done: after.done.as_deref(), ..Outcome::default() }).await
+    shown(&session, Outcome { done: after.done.as_deref(), failed_test: session.take_result().await?, refused: None }).await
 }
 
 pub async fn submit(form: Submitted<Session, NewDestination>) -> Result<Response, Problem> {
@@ -170,7 +171,8 @@ pub async fn test(Path(name): Path<String>, form: Submitted<Session, Nothing>) -
     if test.accepted {
         return Ok(Redirect::to("/destinations?done=destination-tested").into_response());
     }
-    shown(&form.holder, Outcome { failed_test: Some(&test.message), ..Outcome::default() }).await
+    let failure = html! { div.trouble role="alert" { p.what { "The test failed" } p { (test.message) } } };
+    Ok(Content::Report(failure.into_string()).shown_at(PATH))
 }
 
 pub async fn remove(Path(name): Path<String>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {

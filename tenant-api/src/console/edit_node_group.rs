@@ -14,6 +14,7 @@ use wheelhouse_tenant_types::{NodeGroupPatch as Settings, consent, scaling};
 
 use super::disruption;
 use super::form::Submitted;
+use super::form::result::Content;
 use super::frame::ClusterPage;
 use super::node_groups::number;
 use super::parts::{Field, confirmed, field, hidden, trouble};
@@ -86,7 +87,8 @@ pub fn labels_field(value: &str, problem: Option<&Problem>) -> Markup {
 
 pub async fn page(session: Session, Path((name, group)): Path<(String, String)>) -> Result<Response, Problem> {
     let group = find_group(&session, &name, &group).await?;
-    shown(&session, &name, None, |token| form(token, &group, &Fields::default(), None)).await
+    let result = session.take_result().await?;
+    shown(&session, &name, None, |token| result.or_form(form(token, &group, &Fields::default(), None))).await
 }
 
 pub async fn submit(
@@ -97,7 +99,8 @@ pub async fn submit(
     let settings = fields.settings();
     let effects = settings.as_ref().map(|settings| disruption::of(&group, settings)).unwrap_or_default();
     if !effects.is_empty() && fields.confirmed != effects.join(" ") {
-        return shown(&session, &name, None, |token| confirmation(token, &group, &fields, &effects)).await;
+        let question = confirmation(&session.account().token, &group, &fields, &effects);
+        return Ok(Content::Report(question.into_string()).shown_at(&action(&group)));
     }
     match async { node_groups::change(&session.caller, &name, group.group_name(), &settings?, Some(&fields.shown)).await }.await {
         Ok(_) => Ok(Redirect::to(&format!("{}?done={}", nodes_page(&group), fields.done())).into_response()),

@@ -1,56 +1,60 @@
 //! Forms: what proves that a page of ours was sent, and by whom, and that it was sent once.
 //!
-//! The forms of a page carry a hidden value, new in each page: random bytes, the time, and a MAC over both and the session's id. Nobody else's page
-//! can have it (no request forgery), it is worth nothing in another session, and it names the submission: what is created is created under
-//! it, so a form that is sent twice creates once. No page has two forms that create something. Besides, a request that says that it
+//! Each form carries a hidden token of its own: random bytes, the time, and a MAC over both and the session's id. Nobody else's page can have it
+//! (no request forgery), it is worth nothing in another session, and the server uses it up (`claim`). Besides, a request that says that it
 //! comes from another site is refused outright.
+//!
+//! Views get one token for their page, `<nonce and time>.<MAC>`, which never leaves the process. Its MAC is the key that signs each form's nonce.
 
-use std::time::Duration;
+mod claim;
+pub mod result;
 
 use aws_lc_rs::hmac;
 use axum::extract::{FromRequest, FromRequestParts, Request};
 use axum::http::header::{CONTENT_TYPE, HOST, ORIGIN};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode};
+use axum::response::{IntoResponse, Response};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use wheelhouse_base::Timestamp;
 
+use self::claim::Slot;
+pub use self::claim::finish_forms;
 use super::session::{Holder, Id, LIFE};
 use crate::draw::{Draw, random_bytes};
 use crate::idempotency::Idempotency;
 use crate::problem::Problem;
 use crate::state::App;
 
-/// How long after a page was made its form may create something. Afterwards the same token could bring back what was deleted in between.
-const CREATES_FOR: Duration = Duration::from_secs(3600);
-
 const NONCE_BYTES: usize = 16;
-const TIME_BYTES: usize = 8;
-const MAC_BYTES: usize = 32;
 
 /// The name of the hidden field.
 pub const TOKEN_FIELD: &str = "idempotency-key";
 
 /// One submission of a form.
 pub struct Once {
-    nonce: [u8; NONCE_BYTES],
-    made: Timestamp,
+    /// A digest of the token.
+    id: String,
+    /// A digest of the form's action and fields.
+    request: String,
+    pub made: Timestamp,
     holder: Id,
+    slot: Slot,
     /// The hidden value as it was sent. A form that carries it again repeats this submission.
     pub token: String,
 }
 
-/// A form that was sent from a page of ours by whom that page was made for.
+/// A form that was sent from a page of ours by whom that page was made for. A session's form gets here once.
 pub struct Submitted<H, T> {
     pub holder: H,
     pub fields: T,
     pub once: Once,
 }
 
-/// The value of the hidden field of a page's forms.
+/// The token of a page, from which [`form_token`] makes those of its forms.
 pub fn token(app: &App, holder: &impl Holder) -> String {
     mint(&app.form_key, holder.id(), app.clock.now())
 }
@@ -58,37 +62,58 @@ pub fn token(app: &App, holder: &impl Holder) -> String {
 fn mint(key: &hmac::Key, id: &Id, now: Timestamp) -> String {
     let mut bytes = random_bytes(NONCE_BYTES);
     bytes.extend_from_slice(&now.as_secs().to_be_bytes());
-    let tag = hmac::sign(key, &[id, bytes.as_slice()].concat());
-    bytes.extend_from_slice(tag.as_ref());
-    URL_SAFE_NO_PAD.encode(bytes)
+    let page = URL_SAFE_NO_PAD.encode(bytes);
+    format!("{page}.{}", page_secret(key, id, &page))
+}
+
+fn page_secret(key: &hmac::Key, id: &Id, page: &str) -> String {
+    URL_SAFE_NO_PAD.encode(hmac::sign(key, &[b"page".as_slice(), id, page.as_bytes()].concat()))
+}
+
+/// The value of one form's hidden field. Each call returns another.
+pub fn form_token(page_token: &str) -> String {
+    let (page, secret) = page_token.split_once('.').unwrap_or_default();
+    let nonce = URL_SAFE_NO_PAD.encode(random_bytes(NONCE_BYTES));
+    let tag = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes()), nonce.as_bytes());
+    format!("{page}.{nonce}.{}", URL_SAFE_NO_PAD.encode(tag))
+}
+
+/// When the page of a form's token was made. `None` unless the token is this session's, and has not expired.
+fn verify(token: &str, key: &hmac::Key, id: &Id, now: Timestamp) -> Option<Timestamp> {
+    let [page, nonce, tag]: [&str; 3] = token.split('.').collect::<Vec<_>>().try_into().ok()?;
+    let secret = hmac::Key::new(hmac::HMAC_SHA256, page_secret(key, id, page).as_bytes());
+    hmac::verify(&secret, nonce.as_bytes(), &URL_SAFE_NO_PAD.decode(tag).ok()?).ok()?;
+    let time = URL_SAFE_NO_PAD.decode(page).ok()?.get(NONCE_BYTES..)?.try_into().ok()?;
+    Some(Timestamp::from_secs(i64::from_be_bytes(time))).filter(|made| now.since(*made) < LIFE)
+}
+
+/// Markup that is the same each time its view renders the same data.
+pub fn without_tokens(markup: &str) -> String {
+    let start = format!("name=\"{TOKEN_FIELD}\" value=\"");
+    let mut parts = markup.split(start.as_str());
+    parts.next().into_iter().chain(parts.map(|part| part.split_once('"').map_or(part, |(_, rest)| rest))).collect()
+}
+
+/// 96 bits in hexadecimal, from which the input cannot be guessed.
+pub fn digest(app: &App, input: &[u8]) -> String {
+    let tag = hmac::sign(&app.form_key, &[b"digest", input].concat());
+    wheelhouse_pki::sha256_hex(tag.as_ref())[..24].to_owned()
 }
 
 impl Once {
-    fn parse(token: &str, key: &hmac::Key, id: &Id, now: Timestamp) -> Option<Self> {
-        let bytes = URL_SAFE_NO_PAD.decode(token).ok().filter(|bytes| bytes.len() == NONCE_BYTES + TIME_BYTES + MAC_BYTES)?;
-        let (signed, tag) = bytes.split_at(NONCE_BYTES + TIME_BYTES);
-        hmac::verify(key, &[id, signed].concat(), tag).ok()?;
-        let (nonce, time) = signed.split_at(NONCE_BYTES);
-        let made = Timestamp::from_secs(i64::from_be_bytes(time.try_into().ok()?));
-        (now.since(made) < LIFE).then_some(Self { nonce: nonce.try_into().ok()?, made, holder: *id, token: token.to_owned() })
-    }
-
     /// What this submission's creation goes by.
     pub fn idempotency(&self) -> Idempotency {
-        Idempotency::of_form(format!("form-{}", URL_SAFE_NO_PAD.encode(self.nonce)))
+        Idempotency::of_form(format!("form-{}", self.id))
     }
 
-    /// Where this submission's ids and secrets come from.
-    pub fn draw(&self, app: &App) -> Result<Draw, Problem> {
-        if app.clock.now().since(self.made) > CREATES_FOR {
-            return Err(stale());
-        }
-        let secret = hmac::sign(&app.form_key, &[b"draw".as_slice(), &self.holder, &self.nonce].concat());
-        Ok(Draw::of_form(secret.as_ref()))
+    /// The same bytes for each repeat, for a visitor's form, whose token is not used up before it acts.
+    pub fn draw(&self, app: &App, purpose: &str) -> Draw {
+        let secret = hmac::sign(&app.form_key, &[b"draw".as_slice(), &self.holder, self.id.as_bytes(), purpose.as_bytes()].concat());
+        Draw::of_form(secret.as_ref())
     }
 }
 
-fn stale() -> Problem {
+pub fn stale() -> Problem {
     Problem::conflict("this page has been open for too long; reload it and submit the form again")
 }
 
@@ -105,11 +130,24 @@ struct Hidden {
 impl<H, T> FromRequest<App> for Submitted<H, T>
 where
     H: Holder + FromRequestParts<App, Rejection = Problem>,
-    T: DeserializeOwned,
+    T: DeserializeOwned + Send,
 {
-    type Rejection = Problem;
+    /// A problem, or the redirect for a repeat.
+    type Rejection = Response;
 
-    async fn from_request(request: Request, app: &App) -> Result<Self, Problem> {
+    async fn from_request(request: Request, app: &App) -> Result<Self, Response> {
+        let form = Self::read(request, app).await.map_err(IntoResponse::into_response)?;
+        let Some(place) = form.holder.forms() else { return Ok(form) };
+        match form.once.claim(app, place).await {
+            Ok(None) => Ok(form),
+            Ok(Some(first)) => Err(first.into_response()),
+            Err(problem) => Err(problem.into_response()),
+        }
+    }
+}
+
+impl<H: Holder + FromRequestParts<App, Rejection = Problem>, T: DeserializeOwned> Submitted<H, T> {
+    async fn read(request: Request, app: &App) -> Result<Self, Problem> {
         let (mut parts, body) = request.into_parts();
         own_page(&parts)?;
         let holder = H::from_request_parts(&mut parts, app).await?;
@@ -121,8 +159,15 @@ where
         let bytes = axum::body::to_bytes(body, usize::MAX).await.map_err(|_| Problem::bad_request("the request body is incomplete"))?;
         let malformed = |error: serde_urlencoded::de::Error| Problem::bad_request(format!("cannot parse the form: {error}"));
         let hidden: Hidden = serde_urlencoded::from_bytes(&bytes).map_err(malformed)?;
-        let once = Once::parse(&hidden.token, &app.form_key, holder.id(), app.clock.now());
-        let once = once.ok_or_else(|| forged("reload the page and submit the form again"))?;
+        let made = verify(&hidden.token, &app.form_key, holder.id(), app.clock.now());
+        let once = Once {
+            made: made.ok_or_else(|| forged("reload the page and submit the form again"))?,
+            id: digest(app, hidden.token.as_bytes()),
+            request: digest(app, &[parts.uri.path_and_query().map_or("", |path| path.as_str()).as_bytes(), b" ", &bytes].concat()),
+            holder: *holder.id(),
+            slot: parts.extensions.remove().unwrap_or_default(),
+            token: hidden.token,
+        };
         let fields = serde_urlencoded::from_bytes(&bytes).map_err(malformed)?;
         Ok(Self { holder, fields, once })
     }
@@ -154,20 +199,24 @@ mod tests {
     #[test]
     fn a_token_counts_in_its_session_for_its_time_only() {
         let (ours, now, id) = (key(b"ours"), Timestamp::from_secs(1000), [7; 16]);
-        let token = mint(&ours, &id, now);
-        assert!(Once::parse(&token, &ours, &id, now).is_some());
-        assert!(Once::parse(&token, &ours, &[8; 16], now).is_none(), "another session");
-        assert!(Once::parse(&token, &key(b"theirs"), &id, now).is_none(), "another service");
-        assert!(Once::parse(&token, &ours, &id, now.plus(LIFE)).is_none(), "a day later");
-        for bad in ["", "x", &token[1..], &format!("{token}A"), &token.replace(char::is_alphanumeric, "A")] {
-            assert!(Once::parse(bad, &ours, &id, now).is_none(), "{bad}");
+        let page = mint(&ours, &id, now);
+        let token = form_token(&page);
+        assert_eq!(verify(&token, &ours, &id, now), Some(now));
+        assert!(verify(&token, &ours, &[8; 16], now).is_none(), "another session");
+        assert!(verify(&token, &key(b"theirs"), &id, now).is_none(), "another service");
+        assert!(verify(&token, &ours, &id, now.plus(LIFE)).is_none(), "a day later");
+        let other_nonce = token.replacen('.', ".A", 1);
+        for bad in ["", "x", &page, &other_nonce, &token[1..], &format!("{token}A"), &token.replace(char::is_alphanumeric, "A")] {
+            assert!(verify(bad, &ours, &id, now).is_none(), "{bad}");
         }
     }
 
     #[test]
-    fn each_page_has_a_token_of_its_own() {
-        let (ours, id, now) = (key(b"ours"), [7; 16], Timestamp::from_secs(1));
-        assert_ne!(mint(&ours, &id, now), mint(&ours, &id, now));
+    fn each_form_has_a_token_of_its_own() {
+        let page = mint(&key(b"ours"), &[7; 16], Timestamp::from_secs(1));
+        let form = |text: &str| format!("{}{text}", crate::console::parts::hidden(&page).into_string());
+        assert_ne!(form("a"), form("a"));
+        assert_eq!(["a", "b"].map(|text| without_tokens(&form(text)) == without_tokens(&form("a"))), [true, false]);
     }
 
     #[test]

@@ -6,10 +6,12 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_base::text::trim;
 use wheelhouse_kinds::fleet::Role;
+use wheelhouse_meta::uri::escape;
 use wheelhouse_tenant_types::{IdentityProvider, IdentityProviderRequest, Preset, ProviderLoginRequest, ProviderTest};
 
 use super::cluster_list::Done;
 use super::form::Submitted;
+use super::form::result::{Content, Shown};
 use super::parts::{ACTIONS, Field, choice, confirmed, copyable, data_table, done, empty, error_of, field, hidden, titled, trouble, warnings};
 use super::session::Session;
 use super::sign_in::Nothing;
@@ -74,8 +76,10 @@ struct Outcome<'a> {
     /// From the issuer of a provider that was just added.
     warnings: Vec<String>,
     refused: Option<(&'a NewProvider, &'a Problem)>,
-    /// With the provider's name.
-    tested: Option<(&'a str, &'a ProviderTest)>,
+    /// The verdict on a token.
+    verdict: Shown,
+    /// The provider that it was tested with.
+    tested: &'a str,
 }
 
 struct View<'a> {
@@ -184,8 +188,8 @@ fn test_form(view: &View<'_>) -> Markup {
     let body = html! {
         form.card method="post" action={ (PATH) "/test" } {
             (hidden(view.token))
-            @if let Some((_, test)) = view.outcome.tested { (verdict(test)) }
-            (choice("provider", "Provider", &options, view.outcome.tested.map_or("", |(name, _)| name), None))
+            (view.outcome.verdict)
+            (choice("provider", "Provider", &options, view.outcome.tested, None))
             (field(&jwt, None))
             button type="submit" { "Test token" }
         }
@@ -219,7 +223,13 @@ async fn shown(session: &Session, outcome: Outcome<'_>) -> Result<Response, Prob
     Ok(account.page("Identity providers", "/members", outcome.refused.map(|(_, problem)| problem), body))
 }
 
-pub async fn page(session: Session, Query(after): Query<Done>) -> Result<Response, Problem> {
+#[derive(Deserialize)]
+pub struct Tested {
+    #[serde(default)]
+    provider: String,
+}
+
+pub async fn page(session: Session, Query(after): Query<Done>, Query(trial): Query<Tested>) -> Result<Response, Problem> {
     let (caller, mut warnings) = (&session.caller, Vec::new());
     if after.done.as_deref() == Some("provider-added") && caller.account_role() == Some(Role::Owner) {
         let settings = settings_of(&session.app, caller.id()).await?.spec;
@@ -227,7 +237,8 @@ pub async fn page(session: Session, Query(after): Query<Done>) -> Result<Respons
             warnings = crate::accounts::provider_warnings::from_discovery(&session.app, caller.id(), &IdentityProvider::of(newest, "")).await;
         }
     }
-    shown(&session, Outcome { done: after.done.as_deref(), warnings, ..Outcome::default() }).await
+    let verdict = session.take_result().await?;
+    shown(&session, Outcome { done: after.done.as_deref(), warnings, verdict, tested: &trial.provider, refused: None }).await
 }
 
 pub async fn submit(form: Submitted<Session, NewProvider>) -> Result<Response, Problem> {
@@ -242,7 +253,7 @@ pub async fn submit(form: Submitted<Session, NewProvider>) -> Result<Response, P
 pub async fn test(form: Submitted<Session, Trial>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, .. } = form;
     let test = identity_providers::try_token(&session.app, &session.caller, &fields.provider, &fields.jwt).await?;
-    shown(&session, Outcome { tested: Some((fields.provider.as_str(), &test)), ..Outcome::default() }).await
+    Ok(Content::Report(verdict(&test).into_string()).shown_at(&format!("{PATH}?provider={}", escape(&fields.provider))))
 }
 
 pub async fn remove(Path(name): Path<String>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {

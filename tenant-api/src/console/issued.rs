@@ -8,7 +8,8 @@ use wheelhouse_meta::uri::escape;
 use wheelhouse_tenant_types::{IssuedCredential, IssuedCredentials};
 
 use super::form::Submitted;
-use super::parts::{Field, confirmed, data_table, done, field, time, warnings};
+use super::form::result::{Content, Shown};
+use super::parts::{Field, confirmed, count, data_table, done, field, time, warnings};
 use super::session::Session;
 use super::sign_in::Nothing;
 use crate::credentials::issued;
@@ -39,7 +40,7 @@ fn table(title: &str, credentials: &[IssuedCredential]) -> Markup {
     }
 }
 
-fn shown(session: &Session, user: &str, after: Option<&str>, found: &IssuedCredentials) -> Response {
+fn shown(session: &Session, user: &str, after: Option<&str>, result: &Shown, found: &IssuedCredentials) -> Response {
     let account = session.account();
     let hint = "Their logins, what they created, and what that created in turn.";
     let input = Field { name: "user", label: "User", value: user, hint, ..Field::default() };
@@ -52,9 +53,9 @@ fn shown(session: &Session, user: &str, after: Option<&str>, found: &IssuedCrede
             a href="/identity-providers" { "providers" } " that they added stay too: check that you know each."
         }
         (done(after))
+        (result)
         (warnings(&found.failures))
         form.card.form method="get" action="/credentials" { (field(&input, None)) button type="submit" { "Show" } }
-        (table("Revoked", &found.revoked))
         (table("Still valid", &found.items))
         @if found.items.is_empty() {
             p { "No valid credentials were found." }
@@ -70,10 +71,12 @@ fn shown(session: &Session, user: &str, after: Option<&str>, found: &IssuedCrede
 pub async fn page(session: Session, Query(selection): Query<Selection>) -> Result<Response, Problem> {
     let user = selection.user.trim();
     let found = issued::find(&session.app, &session.caller, (!user.is_empty()).then_some(user)).await?;
-    Ok(shown(&session, user, selection.done.as_deref(), &found))
+    let result = session.take_result().await?;
+    Ok(shown(&session, user, selection.done.as_deref(), &result, &found))
 }
 
 pub async fn revoke(Query(selection): Query<Selection>, form: Submitted<Session, Nothing>) -> Result<Response, Problem> {
     let found = issued::revoke_all(&form.holder.app, &form.holder.caller, &selection.user).await?;
-    Ok(shown(&form.holder, &selection.user, None, &found))
+    let summary = html! { p role="status" { "Revoked " (count(found.revoked.len(), "credential")) "." } (warnings(&found.failures)) };
+    Ok(Content::report(summary, table("Revoked", &found.revoked)).shown_at(&format!("/credentials?user={}", escape(&selection.user))))
 }

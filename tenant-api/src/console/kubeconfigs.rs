@@ -1,9 +1,8 @@
 //! Kubeconfigs of a cluster: download, list, revoke.
 
 use axum::extract::{Path, Query};
-use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
-use axum::http::{HeaderValue, StatusCode};
-use axum::response::{IntoResponse, Redirect, Response};
+use axum::http::StatusCode;
+use axum::response::{Redirect, Response};
 use jiff::Timestamp;
 use maud::{Markup, html};
 use serde::Deserialize;
@@ -12,11 +11,13 @@ use wheelhouse_tenant_types::{Cluster as PublicCluster, Credential as PublicCred
 
 use super::cluster_list::Done;
 use super::form::Submitted;
+use super::form::result::Content;
 use super::frame::ClusterPage;
 use super::parts::{choice, copyable, credentials, description_field, done, empty, hidden, more, titled, trouble, unread_in};
 use super::session::Session;
 use super::sign_in::Nothing;
 use crate::credentials::KUBECONFIGS;
+use crate::draw::Draw;
 use crate::kubeconfigs::make;
 use crate::pages::Page;
 use crate::problem::Problem;
@@ -136,7 +137,8 @@ async fn shown(session: &Session, name: &str, query: &Page, of: (Option<&str>, &
         done,
         problem,
     });
-    Ok(page.show("/kubeconfigs", problem, body))
+    let result = session.take_result().await?;
+    Ok(result.file().unwrap_or_else(|| page.show("/kubeconfigs", problem, html! { (result) (body) })))
 }
 
 pub async fn page(session: Session, Path(name): Path<String>, Query(query): Query<Page>, Query(after): Query<Done>) -> Result<Response, Problem> {
@@ -144,13 +146,11 @@ pub async fn page(session: Session, Path(name): Path<String>, Query(query): Quer
 }
 
 pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Wanted>) -> Result<Response, Problem> {
-    let Submitted { holder: session, fields, once } = form;
-    let made = async { make(&session.app, &session.caller, &name, &fields.request(), &mut once.draw(&session.app)?).await };
-    match made.await {
+    let Submitted { holder: session, fields, .. } = form;
+    match make(&session.app, &session.caller, &name, &fields.request(), &mut Draw::fresh()).await {
         Ok(NewKubeconfig { kubeconfig, .. }) => {
-            let file =
-                HeaderValue::from_str(&format!("attachment; filename=\"{name}.kubeconfig\"")).unwrap_or(HeaderValue::from_static("attachment"));
-            Ok(([(CONTENT_TYPE, HeaderValue::from_static("application/yaml")), (CONTENT_DISPOSITION, file)], kubeconfig).into_response())
+            let file = Content::File { name: format!("{name}.kubeconfig"), media_type: "application/yaml".into(), text: kubeconfig };
+            Ok(file.shown_at(&format!("/clusters/{name}/kubeconfigs")))
         }
         Err(problem) if problem.status == StatusCode::NOT_FOUND => Err(problem),
         Err(problem) => shown(&session, &name, &Page::default(), (None, &fields, Some(&problem))).await,

@@ -15,7 +15,7 @@ use super::session::Session;
 #[derive(Clone, Debug, Default)]
 pub struct Account {
     pub name: String,
-    /// The hidden value of the page's forms.
+    /// What the tokens of the page's forms are made from.
     pub token: String,
     /// Decides which links and controls are shown. The routes check roles themselves.
     pub grants: Grants,

@@ -64,12 +64,15 @@ mod stream;
 mod suspend;
 mod trial_login;
 mod usage;
+mod used;
 mod version;
 mod workloads;
 mod yaml;
 
 pub(crate) use company_sign_in::router as login_router;
 pub use failure::as_pages;
+pub use form::finish_forms;
+pub use used::sweep_regularly;
 
 use axum::Router;
 use axum::routing::{MethodRouter, get, post};

@@ -2,13 +2,13 @@
 
 use axum::extract::{Path, Query};
 use axum::http::StatusCode;
-use axum::http::header::CONTENT_DISPOSITION;
-use axum::response::{IntoResponse, Redirect, Response};
+use axum::response::{Redirect, Response};
 use maud::{Markup, html};
 use wheelhouse_tenant_types::{Credential as PublicCredential, CredentialRequest, Items, NewNodeToken};
 
 use super::cluster_list::Done;
 use super::form::Submitted;
+use super::form::result::{Content, Shown};
 use super::frame::ClusterPage;
 use super::kubeconfigs::{Wanted, wanted};
 use super::parts::{copyable, credentials, done, empty, hidden, more, prose, time, titled, unread_in};
@@ -16,6 +16,7 @@ use super::session::Session;
 use super::sign_in::Nothing;
 use crate::clusters::find;
 use crate::credentials::NODE_TOKENS;
+use crate::draw::Draw;
 use crate::node_tokens::make;
 use crate::pages::Page;
 use crate::problem::Problem;
@@ -26,7 +27,7 @@ struct Outcome<'a> {
     done: Option<&'a str>,
     fields: Wanted,
     problem: Option<&'a Problem>,
-    made: Option<&'a NewNodeToken>,
+    result: Shown,
 }
 
 fn view(page: &ClusterPage<'_>, list: &Result<Items<PublicCredential>, Problem>, outcome: &Outcome<'_>) -> Markup {
@@ -34,7 +35,7 @@ fn view(page: &ClusterPage<'_>, list: &Result<Items<PublicCredential>, Problem>,
     let base = format!("/clusters/{}/node-tokens", page.cluster.name);
     html! {
         (done(outcome.done))
-        @if let Some(made) = outcome.made { (fresh(made)) }
+        (outcome.result)
         div.columns.uneven {
             (titled("list", "Node tokens", html! {
                 @match list {
@@ -53,7 +54,7 @@ fn view(page: &ClusterPage<'_>, list: &Result<Items<PublicCredential>, Problem>,
                     button.primary.wide type="submit" { "Create node token" }
                     p.hint { "The join command is shown only once." }
                 }
-                form.card method="post" action={ (base) "/script" } {
+                form.card method="post" action={ (base) "/script" } data-download {
                     (hidden(token))
                     button.wide type="submit" { "Download a join script" }
                     p.hint { "It has a new token for one day, and installs the agent on a bare Debian machine: " code { "ssh root@MACHINE sh < join.sh" } }
@@ -79,7 +80,8 @@ fn fresh(made: &NewNodeToken) -> Markup {
 async fn shown(session: &Session, name: &str, query: &Page, outcome: Outcome<'_>) -> Result<Response, Problem> {
     let page = ClusterPage::find(session, name).await?;
     let list = NODE_TOKENS.all(&session.app, &session.caller, name, query).await;
-    Ok(page.show("/node-tokens", outcome.problem, view(&page, &list, &outcome)))
+    let outcome = Outcome { result: session.take_result().await?, ..outcome };
+    Ok(outcome.result.file().unwrap_or_else(|| page.show("/node-tokens", outcome.problem, view(&page, &list, &outcome))))
 }
 
 pub async fn page(session: Session, Path(name): Path<String>, Query(query): Query<Page>, Query(after): Query<Done>) -> Result<Response, Problem> {
@@ -87,10 +89,9 @@ pub async fn page(session: Session, Path(name): Path<String>, Query(query): Quer
 }
 
 pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Wanted>) -> Result<Response, Problem> {
-    let Submitted { holder: session, fields, once } = form;
-    let made = async { make(&session.app, &session.caller, &name, &fields.request(), &mut once.draw(&session.app)?).await };
-    match made.await {
-        Ok(made) => shown(&session, &name, &Page::default(), Outcome { made: Some(&made), ..Outcome::default() }).await,
+    let Submitted { holder: session, fields, .. } = form;
+    match make(&session.app, &session.caller, &name, &fields.request(), &mut Draw::fresh()).await {
+        Ok(made) => Ok(Content::Secret(fresh(&made).into_string()).shown_at(&format!("/clusters/{name}/node-tokens"))),
         Err(problem) if problem.status == StatusCode::NOT_FOUND => Err(problem),
         Err(problem) => shown(&session, &name, &Page::default(), Outcome { fields, problem: Some(&problem), ..Outcome::default() }).await,
     }
@@ -100,8 +101,9 @@ pub async fn script(Path(name): Path<String>, form: Submitted<Session, Nothing>)
     let caller = &form.holder.caller;
     let script = crate::nodes::agents::script(&form.holder.app, caller, &find(caller, &name).await?).await?;
     let request = CredentialRequest { ttl_seconds: None, description: "join script".to_owned() };
-    let made = make(&form.holder.app, caller, &name, &request, &mut form.once.draw(&form.holder.app)?).await?;
-    Ok(([(CONTENT_DISPOSITION, "attachment; filename=join.sh")], script.with_token(&made.token, &[])).into_response())
+    let made = make(&form.holder.app, caller, &name, &request, &mut Draw::fresh()).await?;
+    let file = Content::File { name: "join.sh".into(), media_type: "text/plain; charset=utf-8".into(), text: script.with_token(&made.token, &[]) };
+    Ok(file.shown_at(&format!("/clusters/{name}/node-tokens")))
 }
 
 pub async fn revoke(Path((name, id)): Path<(String, String)>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {

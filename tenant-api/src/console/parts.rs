@@ -7,12 +7,17 @@ use wheelhouse_meta::uri::escape;
 use wheelhouse_meta::validation::{is_dns1123_label_error, is_dns1123_subdomain_error};
 use wheelhouse_tenant_types::{ClusterState, Credential as PublicCredential};
 
-use super::form::TOKEN_FIELD;
+use super::form::{TOKEN_FIELD, form_token};
 use crate::problem::Problem;
 
-/// The hidden field of every form.
+/// The hidden field of every form. `token` is the page's.
 pub fn hidden(token: &str) -> Markup {
-    html! { input type="hidden" name=(TOKEN_FIELD) value=(token); }
+    hidden_as(&form_token(token))
+}
+
+/// The same with a token that a form has had before.
+pub fn hidden_as(form_token: &str) -> Markup {
+    html! { input type="hidden" name=(TOKEN_FIELD) value=(form_token); }
 }
 
 /// A cluster's state, in words and colour.

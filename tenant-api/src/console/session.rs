@@ -22,6 +22,8 @@ use serde::{Deserialize, Serialize};
 use wheelhouse_base::Timestamp;
 
 use super::cookies;
+use super::form::{digest, result};
+use super::used::Place;
 use crate::auth::{Caller, KeyId};
 use crate::draw::random_bytes;
 use crate::problem::Problem;
@@ -56,6 +58,8 @@ pub struct Session {
     pub caller: Caller,
     /// `https://host:port` as the browser reached it, for commands that pages show.
     pub origin: String,
+    /// The id of the result of the form that led here.
+    pub result: Option<String>,
 }
 
 /// Somebody who has not signed in.
@@ -63,6 +67,8 @@ pub struct Visit {
     pub id: Id,
     /// Whether the id was made for this request, and so must be sent along.
     new: bool,
+    /// As a session's.
+    pub result: Option<String>,
 }
 
 /// A session whose key and account are not checked. That is enough to sign out, also of a suspended account.
@@ -85,11 +91,20 @@ impl FromRequestParts<App> for SessionCookie {
 /// Whose forms they are.
 pub trait Holder: Send {
     fn id(&self) -> &Id;
+
+    /// Where a form's token is used up before its handler runs. `None` leaves repeats to the handler.
+    fn forms(&self) -> Option<Place> {
+        None
+    }
 }
 
 impl Holder for Session {
     fn id(&self) -> &Id {
         &self.id
+    }
+
+    fn forms(&self) -> Option<Place> {
+        Some(Place::of_forms(&self.caller))
     }
 }
 
@@ -139,7 +154,7 @@ impl Session {
         }
         let host = parts.uri.authority().map(|authority| authority.as_str()).or_else(|| parts.headers.get("host")?.to_str().ok());
         let host = host.filter(|host| host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-.:[]".contains(&byte)));
-        Ok(Self { app: app.clone(), id: opened.id, caller, origin: format!("https://{}", host.unwrap_or("HOST")) })
+        Ok(Self { app: app.clone(), id: opened.id, caller, origin: format!("https://{}", host.unwrap_or("HOST")), result: result::wanted(parts) })
     }
 }
 
@@ -149,11 +164,15 @@ impl FromRequestParts<App> for Visit {
     async fn from_request_parts(parts: &mut Parts, _: &App) -> Result<Self, Problem> {
         let known = cookies::read(&parts.headers, cookies::VISIT).and_then(|text| URL_SAFE_NO_PAD.decode(text).ok());
         let known = known.and_then(|bytes| Id::try_from(bytes).ok());
-        Ok(Self { new: known.is_none(), id: known.unwrap_or_else(new_id) })
+        Ok(Self { new: known.is_none(), id: known.unwrap_or_else(new_id), result: result::wanted(parts) })
     }
 }
 
 impl Visit {
+    pub fn place(&self, app: &App) -> Place {
+        Place::of_visit(&digest(app, &self.id))
+    }
+
     /// `Set-Cookie`, where the browser does not have it yet.
     pub fn cookie(&self) -> Option<HeaderValue> {
         self.new.then(|| cookies::set(cookies::VISIT, &URL_SAFE_NO_PAD.encode(self.id), LIFE.as_secs()))

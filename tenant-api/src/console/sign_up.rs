@@ -1,16 +1,19 @@
-//! Signing up. The answer shows the first API key, once, and signs in with it.
+//! Signing up. The page after the form shows the first API key, once, and signs in with it.
+//!
+//! The token is used up only once the account exists, so that strangers cannot fill the system cluster. Until then a repeat draws the same account.
 
 use std::net::SocketAddr;
 
 use axum::extract::{ConnectInfo, State};
 use axum::http::StatusCode;
-use axum::response::Response;
-use maud::{Markup, html};
+use axum::response::{IntoResponse, Redirect, Response};
+use maud::{Markup, PreEscaped, html};
 use serde::Deserialize;
 
-use super::form::{Submitted, token};
+use super::form::result::Content;
+use super::form::{Submitted, form_token, token};
 use super::layout::{Shell, page_with};
-use super::parts::{Field, copyable, field, hidden, trouble};
+use super::parts::{Field, copyable, field, hidden_as, trouble};
 use super::session::{Visit, begin};
 use crate::problem::Problem;
 use crate::state::App;
@@ -50,7 +53,7 @@ fn view(token: &str, fields: &SignUp, invited: bool, problem: Option<&Problem>) 
             h1 { "Sign up" }
             p.lead { "Your own Kubernetes control plane, ready in seconds." }
             form.card method="post" action="/sign-up" {
-                (hidden(token))
+                (hidden_as(token))
                 (trouble(problem, &["name", "email", "invitation"]))
                 (field(&name, problem))
                 (field(&email, problem))
@@ -77,8 +80,18 @@ fn welcome(welcome: &Welcome) -> Markup {
 }
 
 pub async fn page(State(app): State<App>, invitation: Invitation, visit: Visit) -> Response {
-    let body = view(&token(&app, &visit), &SignUp::default(), invitation.is_required(), None);
+    if let Some(id) = &visit.result {
+        return first_key(&app, &visit, id).await.into_response();
+    }
+    let body = view(&form_token(&token(&app, &visit)), &SignUp::default(), invitation.is_required(), None);
     page_with(StatusCode::OK, &Shell { title: "Sign up", body, ..Shell::default() }, visit.cookie())
+}
+
+async fn first_key(app: &App, visit: &Visit, id: &str) -> Result<Response, Problem> {
+    let Some(Content::Welcome { markup, key }) = Content::take(app, &visit.place(app), &visit.id, id).await? else {
+        return Ok(Redirect::to(&format!("/api-keys?result={id}")).into_response());
+    };
+    Ok(page_with(StatusCode::OK, &Shell { title: "Welcome", body: PreEscaped(markup), ..Shell::default() }, begin(app, key)?))
 }
 
 pub async fn submit(
@@ -93,14 +106,18 @@ pub async fn submit(
         email: fields.email.clone(),
         invitation: Some(fields.invitation.clone()).filter(|code| !code.is_empty()),
     };
-    let made = async { tenants::make(&app, peer.ip(), &invitation, request, &mut once.draw(&app)?).await };
+    if let Some(first) = once.earlier(&app, &visit.place(&app)).await? {
+        return Ok(first.into_response());
+    }
+    let made = async {
+        let made = tenants::make(&app, peer.ip(), &invitation, request, &mut once.draw(&app, "account")).await?;
+        Ok::<_, Problem>((made, once.claim(&app, visit.place(&app)).await?))
+    };
     match made.await {
-        Ok(made) => {
-            let cookies = begin(&app, made.key.key_id())?;
-            Ok(page_with(StatusCode::OK, &Shell { title: "Welcome", body: welcome(&made), ..Shell::default() }, cookies))
-        }
+        Ok((_, Some(first))) => Ok(first.into_response()),
+        Ok((made, None)) => Ok(Content::Welcome { markup: welcome(&made).into_string(), key: made.key.key_id() }.shown_at("/sign-up")),
         Err(mut problem) => {
-            let token = retry_token(&mut problem, once.token, token(&app, &visit));
+            let token = retry_token(&mut problem, once.token, form_token(&token(&app, &visit)));
             let body = view(&token, &fields, invitation.is_required(), Some(&problem));
             Ok(page_with(problem.status, &Shell { title: "Sign up", body, ..Shell::default() }, visit.cookie()))
         }

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use wheelhouse_kinds::fleet::{Cluster, NodeGroup, Role};
 use wheelhouse_tenant_types::ClusterState;
 
-use super::form::token;
+use super::form::{token, without_tokens};
 use super::live_nodes::LiveNodes;
 use super::session::Session;
 use super::{backups, cluster, cluster_list, layout, node_groups, nodes};
@@ -121,9 +121,10 @@ impl Sender {
             Show::Fragments(fragments) => {
                 for (id, markup) in fragments {
                     let markup = markup.into_string();
-                    if self.sent.get(id) != Some(&markup) {
+                    let content = without_tokens(&markup);
+                    if self.sent.get(id) != Some(&content) {
                         self.waiting.push_back(Event::default().event("fragment").data(format!("{id}\n{markup}")));
-                        self.sent.insert(id, markup);
+                        self.sent.insert(id, content);
                     }
                 }
             }

@@ -1,7 +1,7 @@
-//! The rate at which an account may write its settings.
+//! The rate at which an account may write its settings, or the console's records.
 
+use serde::Serialize;
 use wheelhouse_base::Timestamp;
-use wheelhouse_kinds::fleet::account_settings::AccountSettingsSpec;
 
 use super::Buckets;
 use crate::problem::Problem;
@@ -23,8 +23,8 @@ impl Default for WriteBudget {
 }
 
 impl WriteBudget {
-    pub fn charge(&self, account: &str, is_owner: bool, settings: &AccountSettingsSpec, now: Timestamp) -> Result<(), Problem> {
-        let bytes = serde_json::to_vec(settings).map_or(0, |json| json.len());
+    pub fn charge(&self, account: &str, is_owner: bool, object: &impl Serialize, now: Timestamp) -> Result<(), Problem> {
+        let bytes = serde_json::to_vec(object).map_or(0, |json| json.len());
         let taken = self.0.take_many((account.to_owned(), is_owner), bytes as f64, now);
         taken.map_err(|seconds| Problem::too_many("the account's settings have changed too often; try again later", seconds))
     }
@@ -33,6 +33,8 @@ impl WriteBudget {
 #[cfg(test)]
 mod tests {
     use std::time::Duration;
+
+    use wheelhouse_kinds::fleet::account_settings::AccountSettingsSpec;
 
     use super::*;
 

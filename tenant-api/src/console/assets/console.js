@@ -12,6 +12,8 @@ const policy = globalThis.trustedTypes?.createPolicy("live", { createHTML: (text
 function merge(old, fresh) {
   // The sender does not know what is in this element.
   if (fresh.hasAttribute("data-keep")) return;
+  // A form keeps its token, or the second click of a double click would be a new request.
+  if (old.name === "idempotency-key" && fresh.name === old.name) return;
   for (const { name } of [...old.attributes]) if (!fresh.hasAttribute(name) && name !== "open") old.removeAttribute(name);
   for (const { name, value } of fresh.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value);
   mergeChildren(old, fresh);
@@ -89,11 +91,26 @@ document.addEventListener("click", async (event) => {
   setTimeout(() => { seen.textContent = "Copy"; heard.textContent = ""; }, 2000);
 });
 
+// A second click would cancel the page that the first one leads to, which may show a secret once.
+const justSent = new WeakSet();
+document.addEventListener("submit", (event) => {
+  const form = event.target;
+  if (form.method !== "post") return;
+  if (justSent.has(form)) return event.preventDefault();
+  justSent.add(form);
+  setTimeout(() => justSent.delete(form), 2000);
+});
+
+// A page that Back takes from memory would have used tokens, and its secret.
+addEventListener("pageshow", (event) => {
+  if (event.persisted) location.reload();
+});
+
 // A download sent by script, so that the list on the page shows what was made. When that does not work, the form is sent as without scripts: its hidden
 // key makes that the same request.
 document.addEventListener("submit", async (event) => {
   const form = event.target;
-  if (!form.matches("[data-download]")) return;
+  if (!form.matches("[data-download]") || event.defaultPrevented) return;
   event.preventDefault();
   try {
     const response = await fetch(form.action, { method: "POST", body: new URLSearchParams(new FormData(form)) });
@@ -103,7 +120,7 @@ document.addEventListener("submit", async (event) => {
     link.href = URL.createObjectURL(await response.blob());
     link.download = name;
     link.click();
-    location.reload();
+    location.replace(location.pathname);
   } catch {
     form.submit();
   }

@@ -15,6 +15,7 @@ use crate::auth::Caller;
 use crate::clusters::backups::past::{changes_since, put_back};
 use crate::clusters::backups::volumes;
 use crate::console::form::Submitted;
+use crate::console::form::result::Content;
 use crate::console::frame::ClusterPage;
 use crate::console::parts::{Field, choice, count, data_table, field, hidden, shortened, trouble};
 use crate::console::session::Session;
@@ -42,14 +43,22 @@ pub struct Fields {
 }
 
 pub async fn page(session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
-    Ok(form_page(&ClusterPage::find(&session, &name).await?, selection, &Fields::default(), None).await)
+    let page = ClusterPage::find(&session, &name).await?;
+    if session.result.is_none() {
+        return Ok(form_page(&page, selection, &Fields::default(), None).await);
+    }
+    let again = html! { p { a.button href={ "/clusters/" (name) "/restore-namespace" } { "Restore a namespace…" } } };
+    let body = session.take_result().await?.or_form(again);
+    Ok(page.show("/backups", None, body))
 }
 
 pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Fields>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, .. } = form;
     let page = ClusterPage::find(&session, &name).await?;
     Ok(match run(&session.app, &session.caller, &page.stored, &fields).await {
-        Ok((report, changes)) => page.show("/backups", None, outcome(&page.account.token, &page.cluster, &fields, &report, &changes)),
+        Ok((report, changes)) => {
+            outcome(&page.account.token, &page.cluster, &fields, &report, &changes).shown_at(&format!("/clusters/{name}/restore-namespace"))
+        }
         Err(problem) => form_page(&page, selection, &fields, Some(&problem)).await,
     })
 }
@@ -103,7 +112,7 @@ fn selection(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fie
     }
 }
 
-fn outcome(token: &str, cluster: &PublicCluster, fields: &Fields, report: &RestoredObjects, changes: &[Change]) -> Markup {
+fn outcome(token: &str, cluster: &PublicCluster, fields: &Fields, report: &RestoredObjects, changes: &[Change]) -> Content {
     use RestoreAction::{Failed, Other, Replace, Unchanged};
     let namespace = fields.namespace.trim();
     let mut rows: Vec<_> = report.objects.iter().filter(|row| row.action != Unchanged || !row.message.is_empty()).cloned().collect();
@@ -113,7 +122,7 @@ fn outcome(token: &str, cluster: &PublicCluster, fields: &Fields, report: &Resto
     let kept = |object: &ObjectName| RestoredObject { action: Other("Kept".into()), object: object.clone(), message: "created since".into() };
     rows.extend(report.created_since.iter().map(kept));
     let back = format!("/clusters/{}/backups", cluster.name);
-    html! {
+    let summary = html! {
         section.card.outcome aria-labelledby="outcome-title" {
             h2 id="outcome-title" { (if report.dry_run { "Preview for namespace " } else { "Result for namespace " }) (namespace) }
             p { "State of " (point(report.at)) }
@@ -143,8 +152,8 @@ fn outcome(token: &str, cluster: &PublicCluster, fields: &Fields, report: &Resto
                 p { a.button href=(back) { "Back to backups" } }
             }
         }
-        @if !rows.is_empty() { (table(&rows, changes)) }
-    }
+    };
+    Content::report(summary, html! { @if !rows.is_empty() { (table(&rows, changes)) } })
 }
 
 fn table(rows: &[RestoredObject], changes: &[Change]) -> Markup {
@@ -171,13 +180,15 @@ fn table(rows: &[RestoredObject], changes: &[Change]) -> Markup {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::console::form::result::Shown;
 
     fn page(dry_run: bool, actions: &[&str]) -> String {
         let object = ObjectName { name: "<a>".into(), ..ObjectName::default() };
         let row = |action: &&str| RestoredObject { action: (*action).to_owned().into(), object: object.clone(), message: String::new() };
         let at = wheelhouse_base::Point { revision: 7, ..Default::default() };
         let report = RestoredObjects { at, dry_run, objects: actions.iter().map(row).collect(), created_since: vec![ObjectName::default()] };
-        outcome("t", &PublicCluster::default(), &Fields { at: "latest".into(), ..Fields::default() }, &report, &[]).into_string()
+        let content = outcome("t", &PublicCluster::default(), &Fields { at: "latest".into(), ..Fields::default() }, &report, &[]);
+        html! { (Shown::Found(content)) }.into_string()
     }
 
     #[test]

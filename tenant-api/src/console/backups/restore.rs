@@ -1,7 +1,5 @@
 //! Restoring a cluster in place, once its name has been typed.
 
-use std::time::Duration;
-
 use axum::extract::Path;
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
@@ -16,7 +14,6 @@ use crate::console::form::Submitted;
 use crate::console::frame::ClusterPage;
 use crate::console::parts::{Field, field, hidden, trouble};
 use crate::console::session::Session;
-use crate::idempotency::reused;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -59,16 +56,9 @@ pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Fields>) 
 }
 
 async fn start(app: &App, form: &Submitted<Session, Fields>, cluster: Cluster) -> Result<Cluster, Problem> {
-    let now = app.clock.now();
-    let moment_at = |now| form.fields.choice.required("at", &form.fields.at, now);
-    let at = moment_at(now)?;
+    let at = form.fields.choice.required("at", &form.fields.at, app.clock.now())?;
     if form.fields.confirmation.trim() != cluster.name() {
         return Err(Problem::invalid("confirmation", format!("must be the cluster's name, {}", cluster.name())));
     }
-    let is_age = moment_at(now.plus(Duration::from_secs(1))) != Ok(at);
-    match restore::start(app, &form.holder.caller, cluster.clone(), at, false, &form.once.idempotency()).await {
-        // A double click sends the same age twice, and it is a later moment the second time.
-        Err(problem) if is_age && problem == reused() => Ok(cluster),
-        started => started,
-    }
+    restore::start(app, &form.holder.caller, cluster, at, false, &form.once.idempotency()).await
 }

@@ -111,7 +111,8 @@ fn one_button_does_and_a_closed_cluster_is_named(account: &Account) {
     let page = console.get("/credentials?user=acme:bob").body;
     assert!(page.contains(text(&key["id"])) && page.contains("may remain in cluster shop"), "{page}");
     let token = page.split(r#"name="idempotency-key" value=""#).nth(1).and_then(|rest| rest.split('"').next()).expect("a form");
-    assert_eq!(console.send(&Request::form("/credentials/revoke?user=acme:bob", &[("idempotency-key", token)])).status, 200);
+    let revoked = console.send(&Request::form("/credentials/revoke?user=acme:bob", &[("idempotency-key", token)]));
+    assert!(console.get(revoked.header("location")).body.contains("Revoked 2 credentials."), "{revoked:?}");
     assert_eq!(account.api.with_bearer(text(&key["key"])).get("/v1/whoami").status, 401);
     let incomplete = account.tenant.run(&["member", "remove", "--user", "acme:bob", "--revoke"]);
     assert!(incomplete.code == 1 && incomplete.err.contains("does not allow your address"), "{incomplete:?}");

@@ -59,7 +59,8 @@ fn console(caller: &Https) -> Https {
 /// Opens a page and submits its form to `action`.
 fn submit(console: &Https, page: &str, action: &str, fields: &[(&str, &str)]) -> Answer {
     let page = console.get(page);
-    console.send(&Request::form(action, &[fields, &[("idempotency-key", form_token(&page))]].concat()))
+    let answer = console.send(&Request::form(action, &[fields, &[("idempotency-key", form_token(&page))]].concat()));
+    if answer.header("location").contains("result=") { console.get(answer.header("location")) } else { answer }
 }
 
 /// The second key deletes `web` with a certificate and `api` with the plugin's token, and lists Services in the console.

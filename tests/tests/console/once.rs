@@ -1,0 +1,97 @@
+//! A form acts once, and what was revoked stays revoked.
+
+use serde_json::{Value, json};
+use wheelhouse_tests::{Answer, Https, Service, Tenant, until};
+
+use super::{Browser, SOON, text_of};
+
+const TOKENS: &str = "/clusters/alpha/node-tokens";
+const SCRIPT: &str = "/clusters/alpha/node-tokens/script";
+
+#[test]
+fn forms_act_once_and_bring_nothing_back() {
+    let service = Service::start();
+    let tenant = service.tenant("first");
+    tenant.run(&["cluster", "create", "alpha", "--wait=2m"]).ok();
+    let api = tenant.api();
+    let mut browser = Browser::signed_in(&api);
+
+    two_forms_share_nothing_and_revive_no_token(&api, &mut browser);
+    a_refused_form_is_corrected_and_then_used_up(&api, &mut browser);
+    a_secret_is_only_for_its_session(&service, &api, &mut browser);
+    a_repeated_restore_keeps_newer_data(&tenant, &mut browser);
+}
+
+/// The token of the page's form with this action.
+fn token_for(page: &Answer, action: &str) -> String {
+    let form = page.body.split_once(&format!("action=\"{action}\"")).unwrap_or_else(|| panic!("no form for {action}: {page:?}")).1;
+    super::token_in(&Answer { body: form.to_owned(), ..page.clone() }).expect("a token")
+}
+
+fn items(api: &Https, path: &str) -> Vec<Value> {
+    api.get(path).json()["items"].as_array().expect("a list").clone()
+}
+
+fn two_forms_share_nothing_and_revive_no_token(api: &Https, browser: &mut Browser) {
+    let list = "/v1/clusters/alpha/node-tokens";
+    let page = browser.get(TOKENS);
+    let forms = [(SCRIPT, &[][..]), (TOKENS, &[("ttlSeconds", "3600")])].map(|(action, fields)| (action, token_for(&page, action), fields));
+    let [script, command] = forms.each_ref().map(|(action, token, fields)| browser.post(action, token, fields));
+    let mut made = items(api, list);
+    made.sort_by_key(|token| token["expiresAt"].to_string());
+    let ids: Vec<&str> = made.iter().filter_map(|token| token["id"].as_str()).collect();
+    let hours = |token: &Value| {
+        let expires: jiff::Timestamp = token["expiresAt"].as_str().expect("a time").parse().expect("a time");
+        (expires.as_second() - jiff::Timestamp::now().as_second() + 1800) / 3600
+    };
+    assert_eq!(made.iter().map(hours).collect::<Vec<_>>(), [1, 24]);
+    assert!(text_of(&command, "join-command").contains(ids[0]) && script.body.contains(ids[1]), "{command:?} {script:?}");
+    assert_eq!(script.header("content-disposition"), r#"attachment; filename="join.sh""#);
+
+    for id in ids {
+        let (action, token) = (format!("{TOKENS}/{id}/revoke"), browser.token(TOKENS));
+        for _ in 0..2 {
+            assert_eq!(browser.post(&action, &token, &[]).header("location"), format!("{TOKENS}?done=revoked"));
+        }
+    }
+    for (action, token, fields) in &forms {
+        let repeat = browser.post(action, token, fields);
+        assert!(repeat.status == 200 && repeat.body.contains("no longer available") && !repeat.body.contains("--token"), "{repeat:?}");
+    }
+    assert_eq!(items(api, list), [] as [Value; 0]);
+}
+
+fn a_refused_form_is_corrected_and_then_used_up(api: &Https, browser: &mut Browser) {
+    let (token, before) = (browser.token("/api-keys"), items(api, "/v1/api-keys").len());
+    let statuses = ["0", "86400", "604800"].map(|ttl| browser.post_only("/api-keys", &token, &[("ttlSeconds", ttl)]).status);
+    assert_eq!((statuses, items(api, "/v1/api-keys").len()), ([422, 303, 409], before + 1));
+}
+
+fn a_secret_is_only_for_its_session(service: &Service, api: &Https, browser: &mut Browser) {
+    let token = browser.token("/api-keys");
+    let answer = browser.post_only("/api-keys", &token, &[]);
+    assert!(!Browser::signed_in(api).get(answer.header("location")).body.contains("whr_"));
+    let stored = service.operator().run(&["get", "configmaps", "-n", "wheelhouse-console", "-o", "json"]).ok();
+    assert!(stored.contains("sealed") && !stored.contains("whr_"), "{stored}");
+    assert!(text_of(&browser.get(answer.header("location")), "secret").starts_with("whr_"));
+}
+
+fn a_repeated_restore_keeps_newer_data(tenant: &Tenant, browser: &mut Browser) {
+    let kubectl = tenant.kubectl("alpha");
+    let paint = |colour: &str| {
+        let metadata = json!({"name": "paint", "namespace": "default"});
+        kubectl.apply(&json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"colour": colour}}));
+    };
+    let stored = || kubectl.object(&["configmap", "paint"]);
+    paint("blue");
+    let at = stored()["metadata"]["resourceVersion"].as_str().expect("a revision").to_owned();
+    paint("green");
+    let (path, fields) = ("/clusters/alpha/restore-namespace", [("namespace", "default"), ("at", at.as_str()), ("apply", "true")]);
+    let preview = until("the moment can be restored", SOON, || Some(browser.submit(path, path, &fields[..2])).filter(|page| page.status == 200));
+    let token = token_for(&preview, path);
+    assert!(text_of(&browser.post(path, &token, &fields), "summary").starts_with("1 object restored"));
+    assert_eq!(stored()["data"]["colour"], "blue");
+    paint("red");
+    assert!(text_of(&browser.post(path, &token, &fields), "summary").starts_with("1 object restored"), "a repeat shows the first result");
+    assert_eq!(stored()["data"]["colour"], "red");
+}
