@@ -218,6 +218,7 @@ async function story(browser) {
 
   await page.getByRole("link", { name: "API keys" }).click();
   await page.getByLabel("Description").fill("CI");
+  await page.getByLabel("Role", { exact: true }).selectOption("owner");
   await page.getByRole("button", { name: "Create API key" }).dblclick();
   const second = await page.locator("#secret").textContent();
   await look(page, "api-keys");
@@ -324,6 +325,7 @@ async function story(browser) {
   await page.getByText("You are signed out").waitFor();
   await page.goto("/usage");
   check(new URL(page.url()).pathname === "/sign-in", "whoever signed out is out");
+  await list.waitForURL((url) => url.pathname === "/sign-in");
   check(complaints.length === 0, `the browser complained:\n${complaints.join("\n")}`);
 }
 

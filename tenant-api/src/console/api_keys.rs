@@ -18,6 +18,7 @@ use super::parts::{ACTIONS, choice, confirmed, copyable, data_table, description
 use super::session::Session;
 use super::sign_in::Nothing;
 use crate::api_keys;
+use crate::auth::settings_of;
 use crate::draw::Draw;
 use crate::pages::Page;
 use crate::problem::Problem;
@@ -26,6 +27,8 @@ use crate::time_to_live;
 /// Lifetimes in seconds. The first leaves it to the account's limit.
 const LIVES: [(&str, &str); 5] =
     [("", "As long as the account allows"), ("86400", "1 day"), ("604800", "7 days"), ("2592000", "30 days"), ("7776000", "90 days")];
+
+const DEFAULT_TTL_SECONDS: u64 = 30 * 86_400;
 
 const MAX_CLUSTER_TTL: &str = "maxClusterTTLSeconds";
 const MAX_CLUSTER_TTL_HINT: &str = "Every cluster that the key creates then expires. Leave it empty for no limit.";
@@ -37,27 +40,42 @@ pub struct NewKey {
     role: String,
     clusters: String,
     #[serde(rename = "ttlSeconds")]
-    ttl: String,
+    ttl: Option<String>,
     #[serde(rename = "maxClusterTTLSeconds")]
     max_cluster_ttl: String,
 }
 
 impl NewKey {
     fn role(&self) -> &str {
-        if self.role.is_empty() { Role::Owner.as_str() } else { &self.role }
+        if self.role.is_empty() { Role::User.as_str() } else { &self.role }
     }
 
-    fn request(&self) -> Result<ApiKeyRequest, Problem> {
+    /// One of [`LIVES`]. An account's `limit` below the default takes its place.
+    fn ttl(&self, limit: Option<Duration>) -> String {
+        self.ttl.clone().unwrap_or_else(|| if allows(limit, DEFAULT_TTL_SECONDS) { DEFAULT_TTL_SECONDS.to_string() } else { String::new() })
+    }
+
+    fn request(&self, limit: Option<Duration>) -> Result<ApiKeyRequest, Problem> {
+        let ttl = self.ttl(limit);
         Ok(ApiKeyRequest {
             description: self.description.trim().to_owned(),
             scope: Scope::Account,
-            // An owner is the default, and only a request with all defaults gets a `whk_` key.
+            // An owner is the API's default, and only a request with all defaults gets a `whk_` key.
             role: Some(grant::role(self.role())?).filter(|role| *role != Role::Owner),
             clusters: grant::patterns(&self.clusters),
-            ttl_seconds: (!self.ttl.is_empty()).then(|| self.ttl.parse().unwrap_or(0)),
+            ttl_seconds: (!ttl.is_empty()).then(|| ttl.parse().unwrap_or(0)),
             max_cluster_ttl_seconds: typed_seconds(MAX_CLUSTER_TTL, &self.max_cluster_ttl)?,
         })
     }
+}
+
+fn allows(limit: Option<Duration>, seconds: u64) -> bool {
+    limit.is_none_or(|limit| seconds <= limit.as_secs())
+}
+
+/// The account's limit on the life of credentials.
+async fn limit(session: &Session) -> Result<Option<Duration>, Problem> {
+    Ok(settings_of(&session.app, session.caller.id()).await?.spec.max_credential_lifetime())
 }
 
 /// What the request adds to the page.
@@ -75,10 +93,12 @@ struct View<'a> {
     list: &'a Items<ApiKey>,
     /// The id of the key that was signed in with.
     own: &'a str,
+    limit: Option<Duration>,
     outcome: &'a Outcome<'a>,
 }
 
 fn view(view: &View<'_>) -> Markup {
+    let lives: Vec<_> = LIVES.into_iter().filter(|(seconds, _)| allows(view.limit, seconds.parse().unwrap_or(0))).collect();
     html! {
         h1 { "API keys" }
         p.lead { "API keys authenticate you in the console, the CLI, Terraform and the REST API." }
@@ -96,7 +116,7 @@ fn view(view: &View<'_>) -> Markup {
                         (trouble(view.outcome.problem, &["description", "ttlSeconds", MAX_CLUSTER_TTL]))
                         (description_field(&view.outcome.fields.description, "e.g. CI", view.outcome.problem))
                         (grant::fields(view.outcome.fields.role(), &view.outcome.fields.clusters))
-                        (choice("ttlSeconds", "Valid for", &LIVES, &view.outcome.fields.ttl, view.outcome.problem))
+                        (choice("ttlSeconds", "Valid for", &lives, &view.outcome.fields.ttl(view.limit), view.outcome.problem))
                         (ttl_field(MAX_CLUSTER_TTL, "Longest life of its clusters", MAX_CLUSTER_TTL_HINT, &view.outcome.fields.max_cluster_ttl, view.outcome.problem))
                         button.primary.wide type="submit" { "Create API key" }
                         p.hint { "The key is shown only once." }
@@ -153,10 +173,11 @@ fn table(keys: &[ApiKey], own: &str, token: Option<&str>) -> Markup {
 
 async fn shown(session: &Session, query: &Page, outcome: Outcome<'_>) -> Result<Response, Problem> {
     let list = api_keys::all(&session.caller, query).await?;
+    let limit = limit(session).await?;
     let outcome = Outcome { result: session.take_result().await?, ..outcome };
     let account = session.account();
     let token = (session.caller.account_role() == Some(Role::Owner)).then_some(account.token.as_str());
-    let body = view(&View { token, list: &list, own: &session.caller.key().id, outcome: &outcome });
+    let body = view(&View { token, list: &list, own: &session.caller.key().id, limit, outcome: &outcome });
     Ok(account.page("API keys", "/api-keys", outcome.problem, body))
 }
 
@@ -166,7 +187,7 @@ pub async fn page(session: Session, Query(query): Query<Page>, Query(after): Que
 
 pub async fn submit(form: Submitted<Session, NewKey>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, .. } = form;
-    let made = async { api_keys::make(&session.app, &session.caller, &fields.request()?, &mut Draw::fresh()).await };
+    let made = async { api_keys::make(&session.app, &session.caller, &fields.request(limit(&session).await?)?, &mut Draw::fresh()).await };
     match made.await {
         Ok(made) => Ok(Content::Secret(fresh(&made).into_string()).shown_at("/api-keys")),
         Err(problem) => shown(&session, &Page::default(), Outcome { fields, problem: Some(&problem), ..Outcome::default() }).await,
@@ -192,9 +213,21 @@ mod tests {
     }
 
     #[test]
-    fn an_untouched_form_asks_for_a_plain_key() {
-        assert_eq!(NewKey { role: "owner".into(), ..NewKey::default() }.request(), Ok(ApiKeyRequest::default()));
-        let limited = NewKey { role: "viewer".into(), clusters: "pr-*".into(), ttl: "86400".into(), ..NewKey::default() }.request().unwrap();
+    fn an_untouched_form_asks_for_the_least_role_and_an_expiry() {
+        let list = Items { items: vec![], next: None };
+        for (limit, seconds, chosen) in [(None, Some(2_592_000), "2592000"), (Some(Duration::from_secs(3 * 86_400)), None, "")] {
+            let request = NewKey::default().request(limit).unwrap();
+            assert_eq!((request.role, request.ttl_seconds), (Role::ALL.into_iter().min(), seconds));
+            let page = view(&View { token: Some("t"), list: &list, own: "", limit, outcome: &Outcome::default() }).into_string();
+            assert!(page.contains(r#"value="user" selected"#) && page.contains(&format!(r#"value="{chosen}" selected"#)), "{page}");
+            assert_eq!(page.contains("7 days"), limit.is_none(), "a lifetime that would be refused is not offered");
+        }
+    }
+
+    #[test]
+    fn an_owner_without_an_expiry_gets_a_plain_key() {
+        assert_eq!(NewKey { role: "owner".into(), ttl: Some(String::new()), ..NewKey::default() }.request(None), Ok(ApiKeyRequest::default()));
+        let limited = NewKey { role: "viewer".into(), clusters: "pr-*".into(), ttl: Some("86400".into()), ..NewKey::default() }.request(None).unwrap();
         assert_eq!((limited.role, limited.clusters, limited.ttl_seconds), (Some(Role::Viewer), Some(vec!["pr-*".to_owned()]), Some(86_400)));
     }
 
@@ -202,7 +235,7 @@ mod tests {
     fn a_new_key_is_shown_and_no_other() {
         let list = Items { items: vec![], next: None };
         let made = NewApiKey { key: ApiKey { id: "a".into(), ..ApiKey::default() }, text: "whk_a_secret".into() };
-        let page = |result| view(&View { token: Some("t"), list: &list, own: "", outcome: &Outcome { result, ..Outcome::default() } }).into_string();
+        let page = |result| view(&View { token: Some("t"), list: &list, own: "", limit: None, outcome: &Outcome { result, ..Outcome::default() } }).into_string();
         assert!(page(Shown::Found(Content::Secret(fresh(&made).into_string()))).contains("whk_a_secret") && !page(Shown::Gone).contains("whk_"));
     }
 }

@@ -124,6 +124,10 @@ pub fn done(code: Option<&str>) -> Markup {
         Some("destination-tested") => "The destination has accepted the test event.",
         Some("destination-removed") => "The destination was removed.",
         Some("signed-out") => "You are signed out.",
+        Some("signed-out-here") => {
+            let text = "This browser is signed out, but the service failed to end the session. A copy of its cookie works for up to 12 hours.";
+            return warnings(&[text.to_owned()]);
+        }
         _ => return html! {},
     };
     notice(text)

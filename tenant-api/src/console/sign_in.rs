@@ -3,17 +3,16 @@
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
 use axum::http::header::SET_COOKIE;
-use axum::http::request::Parts;
 use axum::response::{AppendHeaders, IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_tenant_types::FieldProblem;
 
 use super::cookies;
-use super::form::{Submitted, token};
+use super::form::{Submitted, stale, token};
 use super::layout::{Shell, page_with};
 use super::parts::{Field, done, field, hidden, trouble};
-use super::session::{Session, SessionCookie, Visit, begin};
+use super::session::{Holder, Session, SessionCookie, Visit, begin_once, end};
 use crate::api_keys;
 use crate::auth::Caller;
 use crate::problem::Problem;
@@ -88,10 +87,11 @@ pub async fn page(State(app): State<App>, visit: Visit, Query(arriving): Query<A
 }
 
 pub async fn submit(State(app): State<App>, form: Submitted<Visit, SignIn>) -> Result<Response, Problem> {
-    let Submitted { holder: visit, fields, .. } = form;
+    let Submitted { holder: visit, fields, once } = form;
     match Caller::of_key(&app, fields.key.trim()).await {
         Ok(caller) => {
-            let cookies = begin(&app, caller.key().clone())?.map(|cookie| (SET_COOKIE, cookie));
+            let cookies = begin_once(&app, &caller, once.draw(&app, &caller.key().id), once.made).await?;
+            let cookies = cookies.ok_or_else(stale)?.map(|cookie| (SET_COOKIE, cookie));
             Ok((AppendHeaders(cookies), Redirect::to(own_page(&fields.next))).into_response())
         }
         Err(mut problem) if problem.status == StatusCode::UNAUTHORIZED => {
@@ -113,15 +113,24 @@ pub(super) fn own_page(next: &str) -> &str {
     if plain && !next.contains("..") && known.any(is_own) { next } else { "/clusters" }
 }
 
-/// Also revokes a login, which would otherwise count against its user's limit. The cookie goes even if that fails.
-pub async fn sign_out(State(app): State<App>, parts: Parts, _: Submitted<SessionCookie, Nothing>) -> Response {
-    if let Ok(session) = Session::of_request(&app, &parts).await
-        && session.caller.stored_key().is_login()
-        && let Err(problem) = api_keys::end(&app, &session.caller).await
-    {
-        tracing::warn!(key = %session.caller.key().id, reason = %problem.detail, "failed to revoke a login at sign-out");
-    }
-    ([(SET_COOKIE, cookies::clear(cookies::SESSION))], Redirect::to("/sign-in?done=signed-out")).into_response()
+/// Revokes a login, which would otherwise count against its user's limit, and ends a key's session. The cookie goes even if that fails.
+pub async fn sign_out(State(app): State<App>, form: Submitted<SessionCookie, Nothing>) -> Response {
+    let ended = async {
+        let caller = Caller::of(&app, &form.holder.key).await?;
+        if caller.stored_key().is_login() {
+            let Err(problem) = api_keys::end(&app, &caller).await else { return Ok(()) };
+            tracing::warn!(key = %caller.key().id, reason = %problem.detail, "failed to revoke a login at sign-out");
+        }
+        end(&app, &caller, form.holder.id()).await
+    };
+    let location = match ended.await {
+        Err(problem) if problem.status != StatusCode::UNAUTHORIZED => {
+            tracing::warn!(key = %form.holder.key.id, reason = %problem.detail, "failed to end a session at sign-out");
+            "/sign-in?done=signed-out-here"
+        }
+        _ => "/sign-in?done=signed-out",
+    };
+    ([(SET_COOKIE, cookies::clear(cookies::SESSION))], Redirect::to(location)).into_response()
 }
 
 #[cfg(test)]

@@ -11,6 +11,7 @@ use std::time::Duration;
 use axum::extract::{Path, State};
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
+use futures::StreamExt;
 use maud::Markup;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -63,10 +64,10 @@ struct Sender {
     over: bool,
 }
 
-fn answer(viewer: Viewer, others: Option<watch::Receiver<()>>, shows: Shows) -> Response {
+fn answer(signed_out: impl Future<Output = ()> + Send + 'static, viewer: Viewer, others: Option<watch::Receiver<()>>, shows: Shows) -> Response {
     let sender = Sender { viewer, others, shows, sent: HashMap::new(), waiting: VecDeque::new(), until: Instant::now() + LIFE, over: false };
     let events = futures::stream::unfold(sender, |mut sender| async move { Some((Ok::<_, Infallible>(sender.next().await?), sender)) });
-    Sse::new(events).keep_alive(KeepAlive::new().interval(KEEP_ALIVE)).into_response()
+    Sse::new(events.take_until(signed_out)).keep_alive(KeepAlive::new().interval(KEEP_ALIVE)).into_response()
 }
 
 impl Sender {
@@ -134,7 +135,7 @@ impl Sender {
 
 /// The list of clusters.
 pub async fn of_clusters(State(app): State<App>, session: Session) -> Result<Response, Problem> {
-    let viewer = app.live.viewer(&session.caller)?;
+    let (viewer, signed_out) = (app.live.viewer(&session.caller)?, session.signed_out());
     let caller = session.caller;
     let shows = move |picture: &Picture| {
         let Some(clusters) = &picture.clusters else { return Show::Fragments(Vec::new()) };
@@ -142,13 +143,13 @@ pub async fn of_clusters(State(app): State<App>, session: Session) -> Result<Res
             clusters.iter().filter(|cluster| caller.role_on(cluster.name()).is_some()).map(|cluster| public(&app, cluster)).collect();
         Show::Fragments(vec![cluster_list::fragment(&clusters, caller.grants().highest() >= Some(Role::Admin))])
     };
-    Ok(answer(viewer, None, Box::new(shows)))
+    Ok(answer(signed_out, viewer, None, Box::new(shows)))
 }
 
 /// One cluster, on all of its pages.
 pub async fn of_cluster(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
     // In this order: whatever changes after the read is seen.
-    let viewer = app.live.viewer(&session.caller)?;
+    let (viewer, signed_out) = (app.live.viewer(&session.caller)?, session.signed_out());
     let first = Arc::new(find(&session.caller, &name).await?);
     let is_admin = session.caller.may(Role::Admin, &name);
     let shows = move |picture: &Picture| match newest(picture, &first) {
@@ -162,12 +163,12 @@ pub async fn of_cluster(State(app): State<App>, session: Session, Path(name): Pa
         }
         None => Show::Leave(GONE),
     };
-    Ok(answer(viewer, None, Box::new(shows)))
+    Ok(answer(signed_out, viewer, None, Box::new(shows)))
 }
 
 /// The nodes of a cluster and its node groups.
 pub async fn of_nodes(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
-    let viewer = app.live.viewer(&session.caller)?;
+    let (viewer, signed_out) = (app.live.viewer(&session.caller)?, session.signed_out());
     let first = Arc::new(find(&session.caller, &name).await?);
     // A cluster that is not ready has no nodes to follow. Once it is, another stream does.
     let was_ready = public(&app, &first).state == ClusterState::Ready;
@@ -189,7 +190,7 @@ pub async fn of_nodes(State(app): State<App>, session: Session, Path(name): Path
         }
         Show::Fragments(fragments)
     };
-    Ok(answer(viewer, others, Box::new(shows)))
+    Ok(answer(signed_out, viewer, others, Box::new(shows)))
 }
 
 /// The cluster as it is now; `None` when it is gone. The watch may be behind what was read.

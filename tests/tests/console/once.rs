@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use wheelhouse_tests::{Answer, Https, Service, Tenant, until};
 
-use super::{Browser, SOON, text_of};
+use super::{Browser, SOON, key_of, text_of};
 
 const TOKENS: &str = "/clusters/alpha/node-tokens";
 const SCRIPT: &str = "/clusters/alpha/node-tokens/script";
@@ -20,6 +20,8 @@ fn forms_act_once_and_bring_nothing_back() {
     a_refused_form_is_corrected_and_then_used_up(&api, &mut browser);
     a_secret_is_only_for_its_session(&service, &api, &mut browser);
     a_repeated_restore_keeps_newer_data(&tenant, &mut browser);
+    a_new_key_is_weak_and_expires(&api, &mut browser);
+    signing_out_ends_one_session_for_good(&api, &mut browser);
 }
 
 /// The token of the page's form with this action.
@@ -94,4 +96,24 @@ fn a_repeated_restore_keeps_newer_data(tenant: &Tenant, browser: &mut Browser) {
     paint("red");
     assert!(text_of(&browser.post(path, &token, &fields), "summary").starts_with("1 object restored"), "a repeat shows the first result");
     assert_eq!(stored()["data"]["colour"], "red");
+}
+
+fn a_new_key_is_weak_and_expires(api: &Https, browser: &mut Browser) {
+    browser.submit("/api-keys", "/api-keys", &[("description", "defaults")]);
+    let key = items(api, "/v1/api-keys").into_iter().find(|key| key["description"] == "defaults").expect("the key");
+    assert!(key["role"] == "user" && key["expiresAt"].is_string(), "{key}");
+}
+
+fn signing_out_ends_one_session_for_good(api: &Https, other: &mut Browser) {
+    let (mut visitor, key) = (Browser::new(api), key_of(api));
+    let token = visitor.token("/sign-in");
+    let [mut first, mut second] = [visitor.clone(), visitor.clone()];
+    for browser in [&mut first, &mut second] {
+        assert_eq!(browser.post("/sign-in", &token, &[("key", &key)]).header("location"), "/clusters");
+    }
+    let (mut copy, form) = (first.clone(), first.token("/api-keys"));
+    assert_eq!(first.submit("/clusters", "/sign-out", &[]).header("location"), "/sign-in?done=signed-out");
+    assert_eq!([&mut copy, &mut second, other].map(|browser| browser.get("/clusters").status), [303, 303, 200]);
+    assert_eq!(copy.post("/api-keys", &form, &[]).header("location"), "/sign-in");
+    assert_eq!(visitor.post("/sign-in", &token, &[("key", &key)]).status, 409, "a repeated sign-in does not bring the session back");
 }
