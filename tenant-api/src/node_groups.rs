@@ -308,16 +308,22 @@ pub(crate) async fn cancel_roll(caller: Caller, Path((cluster, name)): Path<(Str
     set_roll(&caller, &cluster, &name, false).await.map(|_| StatusCode::ACCEPTED)
 }
 
-pub async fn remove(caller: &Caller, cluster: &str, name: &str, shown: Option<&str>) -> Result<(), Problem> {
+pub async fn remove(app: &App, caller: &Caller, cluster: &str, name: &str, shown: Option<&str>) -> Result<(), Problem> {
     let object = object_name(cluster, name)?;
     record_deletion(caller, |group| group.name() == object, shown).await?;
     let deleted = caller.node_groups().delete(&object, &DeleteOptions::default()).await;
     deleted.map_err(|error| Problem::from_client(WHAT, name, &error))?;
+    crate::node_tokens::revoke_of_group(app, caller, cluster, name).await;
     Ok(())
 }
 
-pub async fn delete(caller: Caller, Path((cluster, name)): Path<(String, String)>, headers: HeaderMap) -> Result<StatusCode, Problem> {
-    remove(&caller, &cluster, &name, shown_in(&headers)).await.map(|()| StatusCode::ACCEPTED)
+pub async fn delete(
+    State(app): State<App>,
+    caller: Caller,
+    Path((cluster, name)): Path<(String, String)>,
+    headers: HeaderMap,
+) -> Result<StatusCode, Problem> {
+    remove(&app, &caller, &cluster, &name, shown_in(&headers)).await.map(|()| StatusCode::ACCEPTED)
 }
 
 /// A group's name with a dot in it would be a group of another of the tenant's clusters.

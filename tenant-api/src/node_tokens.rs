@@ -1,23 +1,33 @@
 //! Node tokens: Kubernetes bootstrap tokens of a cluster (`bootstrap.kubernetes.io/token` Secrets), with the command that uses them.
 
+use std::collections::BTreeMap;
+use std::time::Duration;
+
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
+use serde_json::Value;
+use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_kinds::core::secret::bootstrap_token::BootstrapToken;
+use wheelhouse_kinds::fleet::node_group::NODE_LABEL;
+use wheelhouse_kinds::plan::DeleteOptions;
 use wheelhouse_tenant_types::{Credential as PublicCredential, CredentialRequest, Items, NewNodeToken, NodeTokenRequest};
 
 use crate::auth::{Caller, lineage, settings_of};
-use crate::cluster_access::{bundle, client_as};
+use crate::cluster_access::{bundle, client, client_as};
 use crate::clusters;
-use crate::credentials::{NODE_TOKENS, Ttl, time_text};
+use crate::credentials::{KUBE_SYSTEM, NODE_TOKENS, Ttl, time_text};
 use crate::draw::Draw;
 use crate::idempotency::Idempotency;
-use crate::pages::{Page, Sent};
+use crate::pages::{MAX_LIMIT, Page, Sent};
 use crate::problem::Problem;
 use crate::state::App;
 
 /// By default as long as kubeadm's `token create` gives.
 pub const TTL: Ttl = Ttl { default: 24 * 3600, min: 60, max: 30 * 24 * 3600 };
+
+/// How long the deletion of a node group waits for its cluster.
+const REVOCATION_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A warning for a join command that cannot work on another machine because it contains a loopback address.
 pub fn loopback_warning(join_command: &str) -> Option<&'static str> {
@@ -52,6 +62,35 @@ pub async fn make(app: &App, caller: &Caller, name: &str, request: &CredentialRe
     );
     let credential = NODE_TOKENS.made(&stored, expires, request, draw);
     Ok(NewNodeToken { credential, token, ca_cert_hash: hash, join_command })
+}
+
+/// The tokens that the controllers of node groups have created: the group's name by the token's id.
+pub(crate) async fn of_groups(tenant_cluster: &Client) -> Result<BTreeMap<String, String>, Problem> {
+    let field_selector = format!("type={}", NODE_TOKENS.secret_type);
+    let options = ListOptions { label_selector: NODE_LABEL.to_owned(), field_selector, limit: MAX_LIMIT, ..ListOptions::default() };
+    let secrets = tenant_cluster.api("", "v1", "secrets", KUBE_SYSTEM).items::<Value>(&options).await;
+    let secrets = secrets.map_err(|error| Problem::from_client(NODE_TOKENS.what, "", &error))?;
+    let group = |secret: &Value| secret["metadata"]["labels"][NODE_LABEL].as_str().unwrap_or_default().to_owned();
+    Ok(secrets.iter().map(|secret| (NODE_TOKENS.public(secret).id, group(secret))).collect())
+}
+
+/// Revokes the tokens of a deleted group, which its controller may not do. A cluster that does not answer keeps them until they expire.
+pub(crate) async fn revoke_of_group(app: &App, caller: &Caller, name: &str, group: &str) {
+    let revoked = async {
+        let cluster = clusters::find(caller, name).await?;
+        let tenant_cluster = client(app, &cluster, &bundle(app, &cluster).await?)?;
+        for (id, _) in of_groups(&tenant_cluster).await?.into_iter().filter(|(_, owner)| owner == group) {
+            match tenant_cluster.api("", "v1", "secrets", KUBE_SYSTEM).delete(&NODE_TOKENS.secret_name(&id), &DeleteOptions::default()).await {
+                Err(error) if !error.is_not_found() => return Err(Problem::from_client(NODE_TOKENS.what, &id, &error)),
+                _ => {}
+            }
+        }
+        Ok(())
+    };
+    let revoked = tokio::time::timeout(REVOCATION_TIMEOUT, revoked).await.unwrap_or_else(|_| Err(Problem::unknown("the cluster did not respond")));
+    if let Err(problem) = revoked {
+        tracing::warn!(account = caller.id(), cluster = name, group, reason = problem.detail, "failed to revoke a deleted node group's tokens");
+    }
 }
 
 pub async fn create(

@@ -40,13 +40,17 @@ fn nodes_come_and_go_by_a_number() {
     a_load_balancer_answers_without_any_setting(&kubectl);
 
     let kept = a_node_that_goes_is_emptied_first(&tenant, &kubectl);
+    let tokens = || tenant.run(&["node-token", "list", "demo", "-o", "name"]).ok();
+    tenant.run(&["node-token", "revoke", "demo", tokens().trim()]).ok();
     tenant.run(&["node-group", "scale", "demo", "workers", "--desired", "3", "--wait=90s"]).ok();
+    assert_eq!(tokens().lines().count(), 1, "the group has replaced its revoked token");
     assert_eq!(ready(&kubectl), names(&[&kept, "workers-3", "workers-4"]), "a number is never given twice");
     nodes_outlive_their_controller(&service, &kubectl);
     a_service_that_starts_again_has_its_nodes(&mut service, &kubectl);
 
     the_last_pods_have_nowhere_to_go(&tenant, &kubectl);
     assert_eq!(kubectl.object(&["nodes"])["items"], json!([]));
+    assert_eq!(tokens().trim(), "", "the token goes with its group");
     assert_eq!(left_by(&folder), [] as [String; 0]);
     let number = std::fs::read_to_string(folder.join("network")).expect("the machines had a network");
     let has_link = || Command::new("ip").args(["link", "show", &format!("whlocal{}", number.trim())]).output().expect("ip runs").status.success();

@@ -91,7 +91,7 @@ fn view(view: &View<'_>) -> Markup {
                 Err(problem) => (unread_in(view.cluster.state, problem)),
                 Ok(list) if list.items.is_empty() => (empty("No kubeconfigs", html! { p { "Kubeconfigs appear here so that you can revoke them." } })),
                 Ok(list) => {
-                    (credentials(&list.items, "kubeconfig", "Clients that use it lose access immediately.", &base, view.token, view.now))
+                    (credentials(&list.items, "kubeconfig", |_| (html! {}, "Clients that use it lose access immediately."), &base, view.token, view.now))
                     (more(&base, list.next.as_deref()))
                 },
             }

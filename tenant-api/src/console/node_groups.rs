@@ -273,7 +273,7 @@ pub async fn delete(
     Query(query): Query<Shown>,
     form: Submitted<Session, Nothing>,
 ) -> Result<Redirect, Problem> {
-    node_groups::remove(&form.holder.caller, &name, &group, Some(&query.shown)).await?;
+    node_groups::remove(&form.holder.app, &form.holder.caller, &name, &group, Some(&query.shown)).await?;
     Ok(Redirect::to(&format!("/clusters/{name}/nodes?done=group-deleted")))
 }
 

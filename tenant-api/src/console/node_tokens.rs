@@ -1,5 +1,7 @@
 //! Node tokens of a cluster: the command that joins a machine, the list, revoking.
 
+use std::collections::BTreeMap;
+
 use axum::extract::{Path, Query};
 use axum::http::StatusCode;
 use axum::response::{Redirect, Response};
@@ -14,10 +16,11 @@ use super::kubeconfigs::{Wanted, wanted};
 use super::parts::{copyable, credentials, done, empty, hidden, more, prose, time, titled, unread_in};
 use super::session::Session;
 use super::sign_in::Nothing;
+use crate::cluster_access::open;
 use crate::clusters::find;
 use crate::credentials::NODE_TOKENS;
 use crate::draw::Draw;
-use crate::node_tokens::make;
+use crate::node_tokens::{make, of_groups};
 use crate::pages::Page;
 use crate::problem::Problem;
 
@@ -30,7 +33,7 @@ struct Outcome<'a> {
     result: Shown,
 }
 
-fn view(page: &ClusterPage<'_>, list: &Result<Items<PublicCredential>, Problem>, outcome: &Outcome<'_>) -> Markup {
+fn view(page: &ClusterPage<'_>, list: &Result<Items<PublicCredential>, Problem>, groups: &BTreeMap<String, String>, outcome: &Outcome<'_>) -> Markup {
     let token = &page.account.token;
     let base = format!("/clusters/{}/node-tokens", page.cluster.name);
     html! {
@@ -42,7 +45,7 @@ fn view(page: &ClusterPage<'_>, list: &Result<Items<PublicCredential>, Problem>,
                     Err(problem) => (unread_in(page.cluster.state, problem)),
                     Ok(list) if list.items.is_empty() => (empty("No node tokens", html! { p { "A token lets any number of machines join the cluster until it expires." } })),
                     Ok(list) => {
-                        (credentials(&list.items, "node token", "New machines cannot join with it. Existing nodes are not affected.", &base, token, page.session.app.now()))
+                        (credentials(&list.items, "node token", |item| notes(groups.get(&item.id)), &base, token, page.session.app.now()))
                         (more(&base, list.next.as_deref()))
                     },
                 }
@@ -64,6 +67,13 @@ fn view(page: &ClusterPage<'_>, list: &Result<Items<PublicCredential>, Problem>,
     }
 }
 
+/// The label and the question for a token, which may be a node group's.
+fn notes(group: Option<&String>) -> (Markup, &'static str) {
+    let Some(group) = group else { return (html! {}, "New machines cannot join with it. Existing nodes are not affected.") };
+    let question = "Machines of the group that are starting now fail to join, and are replaced. The group creates another token for new ones.";
+    (html! { " " span.pill.off { "Managed by " (group) } }, question)
+}
+
 /// The command, as long as it can be shown.
 fn fresh(made: &NewNodeToken) -> Markup {
     html! {
@@ -80,8 +90,10 @@ fn fresh(made: &NewNodeToken) -> Markup {
 async fn shown(session: &Session, name: &str, query: &Page, outcome: Outcome<'_>) -> Result<Response, Problem> {
     let page = ClusterPage::find(session, name).await?;
     let list = NODE_TOKENS.all(&session.app, &session.caller, name, query).await;
+    let groups = async { of_groups(&open(&session.app, &session.caller, name).await?).await };
+    let groups = if list.as_ref().is_ok_and(|list| !list.items.is_empty()) { groups.await.unwrap_or_default() } else { BTreeMap::new() };
     let outcome = Outcome { result: session.take_result().await?, ..outcome };
-    Ok(outcome.result.file().unwrap_or_else(|| page.show("/node-tokens", outcome.problem, view(&page, &list, &outcome))))
+    Ok(outcome.result.file().unwrap_or_else(|| page.show("/node-tokens", outcome.problem, view(&page, &list, &groups, &outcome))))
 }
 
 pub async fn page(session: Session, Path(name): Path<String>, Query(query): Query<Page>, Query(after): Query<Done>) -> Result<Response, Problem> {

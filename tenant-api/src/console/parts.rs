@@ -287,11 +287,13 @@ pub fn description_field(value: &str, example: &str, problem: Option<&Problem>) 
 }
 
 /// Kubeconfigs or node tokens of a cluster. `now` tells which have ended; `base` is the path that they are revoked under.
-pub fn credentials(list: &[PublicCredential], what: &str, question: &str, base: &str, token: &str, now: Timestamp) -> Markup {
+/// `notes` gives an item's label, if any, and the question before its revocation.
+pub fn credentials(list: &[PublicCredential], what: &str, notes: impl Fn(&PublicCredential) -> (Markup, &'static str), base: &str, token: &str, now: Timestamp) -> Markup {
     let rows = html! {
         @for item in list {
+            @let (label, question) = notes(item);
             tr {
-                td { @if item.description.is_empty() { span.dim { "No description" } } @else { (item.description) } }
+                td { @if item.description.is_empty() { span.dim { "No description" } } @else { (item.description) } (label) }
                 td data-label="ID" { code { (item.id) } }
                 td data-label="Created" { (time(item.created_at.as_deref().unwrap_or_default())) }
                 td data-label="Expires" {
@@ -389,7 +391,7 @@ mod tests {
     #[test]
     fn ended_credentials_are_marked() {
         let credential = PublicCredential { id: "abc".into(), expires_at: "2026-01-01T00:00:00Z".into(), ..PublicCredential::default() };
-        let at = |text: &str| credentials(std::slice::from_ref(&credential), "kubeconfig", "Sure?", "/x", "t", text.parse().unwrap()).into_string();
+        let at = |text: &str| credentials(std::slice::from_ref(&credential), "kubeconfig", |_| (html! {}, "Sure?"), "/x", "t", text.parse().unwrap()).into_string();
         assert!(at("2026-01-02T00:00:00Z").contains("Expired") && !at("2025-01-01T00:00:00Z").contains("Expired"));
         assert!(at("2025-01-01T00:00:00Z").contains(r#"action="/x/abc/revoke""#));
     }

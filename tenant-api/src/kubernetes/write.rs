@@ -111,7 +111,15 @@ async fn delete_unprotected(call: &Call, mut options: Value) -> Result<Written, 
         }
     }
     record_deletion(call, &mut options).await?;
-    send(call, Method::DELETE, &call.url(&[]), &options).await
+    let deleted = send(call, Method::DELETE, &call.url(&[]), &options).await?;
+    if let Some((cluster, group)) = call.name.rsplit_once('.').filter(|_| call.kind == Kind::NodeGroup && !deletes_nothing(&options)) {
+        crate::node_tokens::revoke_of_group(&call.app, &call.caller, cluster, group).await;
+    }
+    Ok(deleted)
+}
+
+fn deletes_nothing(options: &Value) -> bool {
+    !(options["dryRun"].is_null() || options["dryRun"] == json!([]))
 }
 
 /// Gives up the volumes that the deleted groups have now, unless the API server will not delete anything.
@@ -119,7 +127,7 @@ async fn record_deletion(call: &Call, options: &mut Value) -> Result<(), Failure
     let current = current(call).await?;
     let expects = |field: &str| options["preconditions"][field].as_str().filter(|value| !value.is_empty());
     let is_refused = ["uid", "resourceVersion"].into_iter().any(|field| expects(field).is_some_and(|value| current["metadata"][field] != value));
-    if is_refused || !(options["dryRun"].is_null() || options["dryRun"] == json!([])) {
+    if is_refused || deletes_nothing(options) {
         return Ok(());
     }
     let is_pinned = call.kind == Kind::NodeGroup && expects("resourceVersion").is_some();

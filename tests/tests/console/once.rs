@@ -1,7 +1,9 @@
 //! A form acts once, and what was revoked stays revoked.
 
 use serde_json::{Value, json};
-use wheelhouse_tests::{Answer, Https, Service, Tenant, until};
+use wheelhouse_kinds::core::secret::bootstrap_token::BootstrapToken;
+use wheelhouse_kinds::fleet::node_group::NODE_LABEL;
+use wheelhouse_tests::{Answer, Https, Request, Service, Tenant, until};
 
 use super::{Browser, SOON, key_of, text_of};
 
@@ -22,6 +24,7 @@ fn forms_act_once_and_bring_nothing_back() {
     a_repeated_restore_keeps_newer_data(&tenant, &mut browser);
     a_new_key_is_weak_and_expires(&api, &mut browser);
     signing_out_ends_one_session_for_good(&api, &mut browser);
+    a_groups_token_is_marked_and_goes_with_its_group(&tenant, &mut browser);
 }
 
 /// The token of the page's form with this action.
@@ -116,4 +119,24 @@ fn signing_out_ends_one_session_for_good(api: &Https, other: &mut Browser) {
     assert_eq!([&mut copy, &mut second, other].map(|browser| browser.get("/clusters").status), [303, 303, 200]);
     assert_eq!(copy.post("/api-keys", &form, &[]).header("location"), "/sign-in");
     assert_eq!(visitor.post("/sign-in", &token, &[("key", &key)]).status, 409, "a repeated sign-in does not bring the session back");
+}
+
+fn a_groups_token_is_marked_and_goes_with_its_group(tenant: &Tenant, browser: &mut Browser) {
+    let (api, kubectl) = (tenant.api(), tenant.kubectl("alpha"));
+    let gitops = "/apis/fleet.wheelhouse.dev/v1/namespaces/default/nodegroups/alpha.second";
+    for group in ["first", "second"] {
+        api.post("/v1/clusters/alpha/node-groups", json!({"name": group, "instanceTypes": ["m7g.large"], "desired": 0, "max": 1})).json();
+        // No controller of this provider runs here.
+        let mut secret = BootstrapToken::generate(|length| vec![group.as_bytes()[0]; length]).secret("2100-01-01T00:00:00Z", group);
+        secret["metadata"]["labels"] = json!({NODE_LABEL: group});
+        kubectl.apply(&secret);
+    }
+    assert!(browser.get(TOKENS).body.contains(">Managed by first<"));
+    let left = || items(&api, "/v1/clusters/alpha/node-tokens").iter().map(|token| token["description"].clone()).collect::<Vec<_>>();
+    tenant.run(&["node-group", "delete", "alpha", "first", "--yes"]).ok();
+    let account = api.with_bearer(api.post("/v1/api-keys", json!({"role": "admin"})).json()["key"].as_str().expect("a key"));
+    account.send(&Request::new("DELETE", format!("{gitops}?dryRun=All"), "")).json();
+    assert_eq!(left(), ["second"]);
+    account.send(&Request::new("DELETE", gitops, "")).json();
+    assert!(left().is_empty());
 }

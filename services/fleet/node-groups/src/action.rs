@@ -47,7 +47,7 @@ pub enum Action {
     Warn { node: String, uid: String, reason: &'static str, message: String },
     /// Removes the Node of a machine that is no more.
     DeleteNode { node: String },
-    /// Removes what machines are started from, and the group's tokens.
+    /// Removes what machines are started from.
     CleanUp,
 }
 

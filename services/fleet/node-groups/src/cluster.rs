@@ -20,7 +20,7 @@ use wheelhouse_base::{Clock, SystemClock, Timestamp};
 use wheelhouse_client::events::EventRecorder;
 use wheelhouse_client::kubeconfig::Connection;
 use wheelhouse_client::{Client, ClientError, ListOptions, PatchKind};
-use wheelhouse_kinds::core::secret::bootstrap_token::BootstrapToken;
+use wheelhouse_kinds::core::secret::bootstrap_token::{self, BootstrapToken};
 use wheelhouse_kinds::fleet::conditions::{self, READY, reason::SUSPENDED};
 use wheelhouse_kinds::fleet::node_group::{FIELD_MANAGER, NODE_LABEL};
 use wheelhouse_kinds::fleet::{Cluster, NodeGroup};
@@ -80,6 +80,8 @@ pub trait TenantCluster: Send + Sync {
     async fn record(&self, event: &EventNote) -> Result<(), ClientError>;
     /// A fresh token for the nodes of this group.
     async fn token(&self, group: &str, life: Duration) -> Result<Join, ClientError>;
+    /// Whether the token with this id has been revoked.
+    async fn lacks_token(&self, id: &str) -> Result<bool, ClientError>;
     /// Whether the CA was rotated after `time`. Unknown counts as yes.
     fn has_rotated_since(&self, time: Timestamp) -> bool;
 }
@@ -270,6 +272,17 @@ impl TenantCluster for ThroughEndpoint {
             ca: self.ca.clone(),
             expires,
         })
+    }
+
+    /// This user cannot read Secrets, but a dry run of a creation tells whether the name is taken.
+    async fn lacks_token(&self, id: &str) -> Result<bool, ClientError> {
+        let name = format!("{}{id}", bootstrap_token::NAME_PREFIX);
+        let secret = json!({"apiVersion": "v1", "kind": "Secret", "type": bootstrap_token::TYPE, "metadata": {"name": name}});
+        let path = "/api/v1/namespaces/kube-system/secrets?dryRun=All";
+        match self.client.request::<Value>(http::Method::POST, path, Some("application/json"), secret.to_string().into()).await {
+            Err(error) if error.is_already_exists() => Ok(false),
+            created => created.map(|_| true),
+        }
     }
 }
 

@@ -116,6 +116,14 @@ impl Controller {
             crate::addresses::report(&group, addresses, &mut plan.actions);
         }
         let cluster = opened.as_deref().ok();
+        if let Some(token) = template_token(&group, &plan.actions)
+            && let Some(cluster) = cluster
+            && is_revoked(cluster, token).await
+        {
+            tracing::info!(group = %key.name, token, "node token was revoked; replacing the template");
+            memory.revoked_token = Some(token.to_owned());
+            return Next::Busy(Some(self.clock.now()));
+        }
         let acts = plan.actions.iter().any(acts);
         for action in &plan.actions {
             tracing::info!(group = %key.name, tenant = owner.tenant, %action);
@@ -274,8 +282,8 @@ impl Controller {
 
     async fn rejoin(&self, group: &NodeGroup, owner: &Owner, cluster: &dyn TenantCluster, memory: &mut Memory, instance: &str) -> Result<(), Cut> {
         let join = match memory.rejoin.take().filter(|join| join.expires > self.clock.now().plus(TOKEN_MARGIN)) {
-            Some(join) => join,
-            None => self.token(group, cluster, memory).await?,
+            Some(join) if !is_revoked(cluster, join.token_id()).await => join,
+            _ => self.token(group, cluster, memory).await?,
         };
         let renewed = self.provider.renew_token(owner, &group.spec, instance, &join).await;
         memory.rejoin = Some(join);
@@ -330,6 +338,25 @@ pub enum SweepError {
     Provider(#[source] ProviderError),
     #[error("failed to list node groups")]
     Records(#[source] ClientError),
+}
+
+/// The id of the token that the plan's new launches would join with.
+fn template_token<'a>(group: &NodeGroup, actions: &'a [Action]) -> Option<&'a str> {
+    let last_ordinal = group.status.as_ref().map_or(0, |status| status.last_ordinal);
+    actions.iter().find_map(|action| match action {
+        Action::WriteStatus(status) if status.launches.iter().any(|launch| launch.ordinal > last_ordinal) => {
+            status.template.as_ref().map(|template| template.token.as_str())
+        }
+        _ => None,
+    })
+}
+
+/// A check that fails holds up no machine.
+async fn is_revoked(cluster: &dyn TenantCluster, token: &str) -> bool {
+    cluster.lacks_token(token).await.unwrap_or_else(|error| {
+        tracing::warn!(%error, token, "failed to check a node token; using it");
+        false
+    })
 }
 
 /// Whether something is done, or will be once it is written down.

@@ -153,6 +153,8 @@ pub struct ClusterState {
     pub initialized: BTreeMap<String, (String, BTreeMap<&'static str, String>)>,
     /// Tokens that were made.
     pub tokens: usize,
+    /// Ids of the tokens that were revoked.
+    pub revoked_tokens: Vec<String>,
     /// The moment, for tokens' ends.
     pub now: Timestamp,
 }
@@ -266,6 +268,10 @@ impl TenantCluster for MemoryCluster {
                 expires: state.now.plus(life),
             }
         })
+    }
+
+    async fn lacks_token(&self, id: &str) -> Result<bool, ClientError> {
+        self.answer(|state| state.revoked_tokens.iter().any(|revoked| revoked == id))
     }
 }
 

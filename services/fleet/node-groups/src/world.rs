@@ -235,6 +235,9 @@ pub struct Memory {
     /// The last token for machines that join again.
     #[serde(skip)]
     pub rejoin: Option<Join>,
+    /// The id of a template's token that was found revoked.
+    #[serde(skip)]
+    pub revoked_token: Option<String>,
 }
 
 /// What a provider answered to a launch.

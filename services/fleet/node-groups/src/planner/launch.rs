@@ -156,7 +156,7 @@ impl Round<'_, '_> {
     /// A template of this spec whose token lives long enough for a machine that starts now.
     fn usable_template(&self) -> Option<String> {
         let template = self.status.template.as_ref().filter(|template| template.fingerprint == self.fingerprint)?;
-        if roll::retires_template(self.world.group, &template.token) {
+        if roll::retires_template(self.world.group, &template.token) || self.memory.revoked_token.as_ref() == Some(&template.token) {
             return None;
         }
         let deadline = Duration::from_secs(u64::try_from(self.spec.join_deadline_seconds).unwrap_or(0));

@@ -123,6 +123,18 @@ async fn a_clock_that_is_a_year_ahead_for_a_while_erases_nothing() {
 }
 
 #[tokio::test]
+async fn a_group_whose_token_was_revoked_creates_another_before_it_launches() {
+    for (revoked, expected) in [("other", "abc001"), ("abc001", "abc002")] {
+        let mut site = Site::new(0).await;
+        site.cluster.change(|state| state.revoked_tokens.push(revoked.to_owned()));
+        site.scale(3);
+        site.run(8).await;
+        let template = site.records.get(&site.key).unwrap().status.unwrap().template.unwrap();
+        assert_eq!((template.token.as_str(), site.open_nodes().len()), (expected, 3));
+    }
+}
+
+#[tokio::test]
 async fn a_roll_replaces_each_machine_once_from_a_new_template_and_waits_for_volumes() {
     let mut site = Site::new(0).await;
     let state = |site: &Site| wheelhouse_kinds::fleet::node_group::state(&site.records.get(&site.key).unwrap());
