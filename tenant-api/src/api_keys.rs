@@ -147,7 +147,7 @@ pub(crate) async fn revoke_all(app: &App, caller: &Caller, keys: &[ApiKey]) -> R
     Ok(())
 }
 
-fn public(key: &ApiKey) -> PublicKey {
+pub(crate) fn public(key: &ApiKey) -> PublicKey {
     // A login has no grant of its own.
     let grant = key.grants(&AccountSettingsSpec::default()).0.pop();
     let text = |text: &String| Some(text.clone()).filter(|text| !text.is_empty());

@@ -56,6 +56,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::routing::get;
 
+pub use crate::accounts::remaining_access;
 pub use crate::nodes::grants;
 use crate::state::App;
 

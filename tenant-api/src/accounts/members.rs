@@ -3,12 +3,14 @@
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
+use wheelhouse_client::ListOptions;
 use wheelhouse_kinds::fleet;
 use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, MAX_MEMBERS, Member as Stored};
 use wheelhouse_kinds::fleet::annotations::DEFAULT_CLUSTER_TTL;
 use wheelhouse_tenant_types::{Items, Member, MemberRequest, Settings, SettingsPatch};
 
-use crate::accounts::account_settings;
+use crate::accounts::remaining_access::Access;
+use crate::accounts::{account_settings, stored_keys};
 use crate::auth::{Caller, settings_of};
 use crate::pages::{Page, Sent};
 use crate::problem::Problem;
@@ -43,6 +45,14 @@ pub async fn remove(app: &App, caller: &Caller, id: &str) -> Result<(), Problem>
         Ok(())
     };
     account_settings::update(app, caller, removal).await
+}
+
+/// What `question` says about the account's present members and logins.
+pub async fn remaining(app: &App, caller: &Caller, question: impl FnOnce(&Access<'_>) -> Vec<String>) -> Result<Vec<String>, Problem> {
+    let members: Vec<Member> = settings_of(app, caller.id()).await?.spec.members.iter().map(Member::of).collect();
+    let keys = stored_keys::select(&caller.api_keys(), "login", ListOptions::default()).await?;
+    let keys: Vec<_> = keys.iter().map(crate::api_keys::public).collect();
+    Ok(question(&Access { members: members.iter().collect(), keys: keys.iter().collect() }))
 }
 
 /// Makes all of the changes, or none. 0 removes a limit or a default.

@@ -9,4 +9,5 @@ pub mod members;
 pub mod monthly_usage;
 pub mod oidc;
 pub mod provider_warnings;
+pub mod remaining_access;
 pub mod stored_keys;

@@ -12,6 +12,7 @@ use wheelhouse_tenant_types::{self as types, IdentityProvider, MemberRequest};
 
 use super::cluster_list::Done;
 use super::form::Submitted;
+use super::form::result::{Content, Shown};
 use super::grant;
 use super::parts::{ACTIONS, Field, card, choice, confirmed, data_table, done, empty, field, hidden, titled, trouble, warnings};
 use super::session::Session;
@@ -61,6 +62,7 @@ struct View<'a> {
     is_owner: bool,
     fields: &'a NewMember,
     done: Option<&'a str>,
+    result: &'a Shown,
     problem: Option<&'a Problem>,
 }
 
@@ -72,6 +74,7 @@ fn view(view: &View<'_>) -> Markup {
         p.lead { "A member gives a role to a user or a group of an identity provider. The highest role that matches a cluster counts." }
         @if view.is_owner { p { a href="/credentials" { "List or revoke the credentials that someone created" } } }
         (done(view.done))
+        (view.result)
         (warnings(&doubts))
         (trouble(view.problem, &["maxCredentialDays", DEFAULT_TTL]))
         div.columns.uneven {
@@ -156,9 +159,10 @@ fn default_ttl(view: &View<'_>) -> Markup {
 async fn shown(session: &Session, fields: &NewMember, done: Option<&str>, problem: Option<&Problem>) -> Result<Response, Problem> {
     let stored = settings_of(&session.app, session.caller.id()).await?;
     let default_ttl = DEFAULT_CLUSTER_TTL.get(&stored.metadata);
+    let result = &session.take_result().await?;
     let account = session.account();
     let is_owner = session.caller.account_role() == Some(Role::Owner);
-    let body = view(&View { token: &account.token, settings: &stored.spec, default_ttl, is_owner, fields, done, problem });
+    let body = view(&View { token: &account.token, settings: &stored.spec, default_ttl, is_owner, fields, done, result, problem });
     Ok(account.page("Members", "/members", problem, body))
 }
 
@@ -177,16 +181,35 @@ pub async fn page(session: Session, Query(after): Query<Done>) -> Result<Respons
 pub async fn submit(form: Submitted<Session, NewMember>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, .. } = form;
     let added = async { members::add(&session.app, &session.caller, fields.request()?).await }.await;
-    changed(&session, &fields, added.map(|_| "member-added")).await
+    let added = match added {
+        Ok(added) => added,
+        Err(problem) => return shown(&session, &fields, None, Some(&problem)).await,
+    };
+    let remaining = members::remaining(&session.app, &session.caller, |access| access.after_addition(&added)).await;
+    let warning = warning("The role was added, but the highest role counts.", remaining);
+    Ok(warning.map_or_else(|| Redirect::to("/members?done=member-added").into_response(), |warning| warning.shown_at("/members")))
 }
 
-pub async fn remove(Path(id): Path<String>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
-    let settings = settings_of(&form.holder.app, form.holder.caller.id()).await?.spec;
-    members::remove(&form.holder.app, &form.holder.caller, &id).await?;
-    if let Some(member) = settings.members.iter().find(|member| member.id() == id && !member.user.is_empty()) {
-        return Ok(Redirect::to(&format!("/credentials?done=member-removed&user={}", escape(&member.user))));
-    }
-    Ok(Redirect::to("/members?done=member-removed"))
+pub async fn remove(Path(id): Path<String>, form: Submitted<Session, Nothing>) -> Result<Response, Problem> {
+    let Session { app, caller, .. } = &form.holder;
+    let settings = settings_of(app, caller.id()).await?.spec;
+    let removed = settings.members.iter().find(|member| member.id() == id).map(types::Member::of).ok_or_else(|| Problem::not_found("member", &id))?;
+    members::remove(app, caller, &id).await?;
+    let warning =
+        warning("The role was removed, but other access may remain.", members::remaining(app, caller, |access| access.after_removal(&removed)).await);
+    Ok(match (warning, removed.user.as_deref().map(escape)) {
+        (Some(warning), Some(user)) => warning.shown_at(&format!("/credentials?user={user}")),
+        (Some(warning), None) => warning.shown_at("/members"),
+        (None, Some(user)) => Redirect::to(&format!("/credentials?done=member-removed&user={user}")).into_response(),
+        (None, None) => Redirect::to("/members?done=member-removed").into_response(),
+    })
+}
+
+/// Takes the place of the success notice, unless no access remains.
+fn warning(title: &str, remaining: Result<Vec<String>, Problem>) -> Option<Content> {
+    let remaining = remaining.unwrap_or_else(|problem| vec![format!("failed to check the other roles: {}", problem.detail)]);
+    let summary = html! { div.trouble role="alert" { p.what { (title) } ul { @for sentence in &remaining { li { (sentence) } } } } };
+    (!remaining.is_empty()).then(|| Content::Report(summary.into_string()))
 }
 
 pub async fn set_limit(form: Submitted<Session, Limit>) -> Result<Response, Problem> {
@@ -225,7 +248,17 @@ mod tests {
             ..AccountSettingsSpec::default()
         };
         let page = |is_owner| {
-            view(&View { token: "t", settings: &settings, default_ttl: None, is_owner, fields: &fields, done: None, problem: None }).into_string()
+            view(&View {
+                token: "t",
+                settings: &settings,
+                default_ttl: None,
+                is_owner,
+                fields: &fields,
+                done: None,
+                result: &Shown::Nothing,
+                problem: None,
+            })
+            .into_string()
         };
         assert_eq!([true, false].map(|is_owner| page(is_owner).matches("<form").count()), [4, 0]);
         assert!(page(false).contains("acme:&lt;b&gt; <span") && page(false).contains("pr-*, shop"), "{}", page(false));

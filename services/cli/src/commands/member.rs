@@ -4,8 +4,9 @@ use clap::ArgGroup;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use serde_json::json;
 use wheelhouse_kinds::fleet::Role;
+use wheelhouse_tenant_api::remaining_access::Access;
 use wheelhouse_tenant_client::{Api, Reply};
-use wheelhouse_tenant_types::{Grant, IssuedCredential, IssuedCredentials, Member, MemberRequest};
+use wheelhouse_tenant_types::{ApiKey, Grant, IssuedCredential, IssuedCredentials, Member, MemberRequest};
 
 use crate::api;
 use crate::args::{Connection, Output};
@@ -96,6 +97,10 @@ pub async fn run(connection: &Connection, output: Output, command: Command) -> R
             if let Some(warning) = provider.ok().and_then(|provider| provider.warning_about(&member)) {
                 output::warn(&warning);
             }
+            match (api.members().await, api.api_keys().await) {
+                (Ok(members), Ok(keys)) => access(&members, &keys).after_addition(&member).iter().for_each(|sentence| output::warn(sentence)),
+                (Err(error), _) | (_, Err(error)) => output::warn(&format!("failed to check for higher roles: {error}")),
+            }
         }
         Command::List => output::list(output, &api.members().await?, &COLUMNS, "There are no members. `wheelhouse member add` adds one."),
         Command::Credentials { user } => {
@@ -113,12 +118,13 @@ pub async fn run(connection: &Connection, output: Output, command: Command) -> R
 }
 
 async fn remove(api: &Api, output: Output, id: Option<String>, user: Option<String>, group: Option<String>) -> Result<(), CliError> {
-    let mut members = api.members().await?;
-    members.retain(|member| id.as_ref().map_or(member.user == user && member.group == group, |id| *id == member.id));
+    let is_removed = |member: &Reply<Member>| id.as_ref().map_or(member.user == user && member.group == group, |id| *id == member.id);
+    let (members, others): (Vec<_>, Vec<_>) = api.members().await?.into_iter().partition(is_removed);
     let Some(first) = members.first() else {
         let detail = format!("member {:?} not found; see `wheelhouse member list`", id.or(user).or(group).unwrap_or_default());
         return Err(CliError::Refused { code: 404, detail });
     };
+    let remaining = access(&others, &api.api_keys().await?).after_removal(first);
     for member in &members {
         api.remove_member(&member.id).await?;
     }
@@ -126,6 +132,7 @@ async fn remove(api: &Api, output: Output, id: Option<String>, user: Option<Stri
     let grants: Vec<Grant> = members.iter().map(|member| Grant { role: member.role.clone(), clusters: member.clusters.clone() }).collect();
     let removed = json!({"id": first.id, "state": "Removed", "items": members});
     output::result(output, &removed, &format!("Removed from {name}: {}.", describe(&grants)));
+    remaining.iter().for_each(|sentence| output::warn(sentence));
     // Owners who have removed themselves may not read the list.
     if first.user.is_some()
         && let Ok(found) = api.credentials(Some(name)).await
@@ -140,6 +147,10 @@ async fn remove(api: &Api, output: Output, id: Option<String>, user: Option<Stri
     }
     advise_audit(name, first.user.is_some());
     Ok(())
+}
+
+fn access<'a>(members: &'a [Reply<Member>], keys: &'a [Reply<ApiKey>]) -> Access<'a> {
+    Access { members: members.iter().map(|member| &member.value).collect(), keys: keys.iter().map(|key| &key.value).collect() }
 }
 
 /// The roles go first, so that the user cannot log in again in between.

@@ -6,6 +6,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 use wheelhouse_pki::{CertificateInfo, CertificateRequest, EcKey, Subject, certificates_from_pem};
+use wheelhouse_tests::console::Console;
 use wheelhouse_tests::identity::{Account, Company, SOON};
 use wheelhouse_tests::{Https, Kubectl, Request, until};
 
@@ -32,6 +33,33 @@ fn credentials_obey_the_limit_and_end_with_their_creator() {
     one_command_revokes_what_stems_from_a_member(&account, &kubectl);
     super::ledger::one_command_revokes_what_was_created_inside(&account, &kubectl);
     one_button_does_and_a_closed_cluster_is_named(&account);
+}
+
+#[test]
+fn a_removal_or_a_lower_role_names_the_access_that_remains() {
+    let company = Company::start();
+    let account = company.account("acme");
+    account.add_group("sre", "admin", &["shop"]);
+    account.add_user("ann", "owner", &["*"]);
+    account.log_in("ann", &["sre"]);
+    let (own_row, group) = ("acme:ann is still owner on * as the member", "acme:ann is still admin on shop through the group acme:sre");
+    let console = Console::sign_in(&account.api);
+    let remove = |role: &str| {
+        let members = account.api.get("/v1/members").json();
+        let member = members["items"].as_array().expect("members").iter().find(|member| member["role"] == role).expect("the member");
+        console.submit(&format!("/members/{}/remove", text(&member["id"])), &[])
+    };
+
+    let page = console.submit("/members", &[("name", "acme:ann"), ("role", "auditor")]).body;
+    assert!(page.contains(own_row) && page.contains(group) && !page.contains("The member was added"), "{page}");
+    let page = remove("auditor").body;
+    assert!(page.contains(own_row) && page.contains(group) && !page.contains("The member was removed"), "{page}");
+
+    let added = account.tenant.run(&["member", "add", "--user", "acme:ann", "--role", "viewer"]);
+    assert!(added.code == 0 && added.err.contains(own_row) && added.err.contains(group), "{added:?}");
+    let removed = account.tenant.run(&["member", "remove", "--user", "acme:ann"]);
+    assert!(removed.code == 0 && !removed.err.contains(own_row) && removed.err.contains(group), "{removed:?}");
+    assert_eq!(remove("admin").header("location"), "/members?done=member-removed");
 }
 
 fn post(caller: &Https, path: &str, body: &Value) -> Value {
