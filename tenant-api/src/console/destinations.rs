@@ -22,6 +22,7 @@ const PATH: &str = "/destinations";
 
 const PROTOCOLS: [(&str, &str); 3] = [("EventList", "Webhook"), ("Slack", "Slack (notifications only)"), ("OTLP", "OTLP over HTTP")];
 const TOPICS: [(&str, &str); 3] = [("", "Everything"), ("audit", "Audit events"), ("notifications", "Notifications")];
+const ACCOUNT: [(&str, &str); 3] = [("", "Unless clusters are named"), ("true", "Send them"), ("false", "Do not send them")];
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -34,6 +35,7 @@ pub struct NewDestination {
     ca: String,
     send: String,
     clusters: String,
+    account: String,
 }
 
 impl NewDestination {
@@ -42,6 +44,7 @@ impl NewDestination {
         let mut request = DestinationRequest {
             name: trim(&self.name).to_owned(),
             send: (!self.send.is_empty()).then(|| vec![self.send.clone()]),
+            account: Some(self.account.parse().unwrap_or(clusters.is_empty())),
             clusters: (!clusters.is_empty()).then_some(clusters),
             ..DestinationRequest::default()
         };
@@ -92,6 +95,7 @@ fn table(token: &str, all: &[Destination], is_owner: bool) -> Markup {
                 td data-label="Sends" {
                     (destination.send.join(" and "))
                     @if !destination.clusters.is_empty() { " of " code { (destination.clusters.join(", ")) } }
+                    @if destination.account { @if !destination.clusters.is_empty() { " and" } " of the whole account" }
                 }
                 td data-label="Status" { @if let Some(status) = &destination.status { (state(status)) } }
                 td.actions {
@@ -136,6 +140,7 @@ fn add_form(token: &str, outcome: &Outcome<'_>) -> Markup {
             (secret("secret", "Signing secret", "For a webhook: whsec_ and 24 to 64 bytes in base64."))
             (choice("send", "Send", &TOPICS, &sent.send, problem))
             (field(&Field { name: "clusters", label: "Clusters", value: &sent.clusters, hint: clusters_hint, ..Field::default() }, None))
+            (choice("account", "Events of the whole account, such as changes of members, keys and any cluster", &ACCOUNT, &sent.account, None))
             div.field {
                 label for="ca" { "CA certificates in PEM" span.dim { " (optional)" } }
                 textarea id="ca" name="ca" rows="2" spellcheck="false" { (sent.ca) }
@@ -197,6 +202,22 @@ mod tests {
         let problem = Problem::invalid("webhook.url", "no response");
         let page = text(true, &Outcome { refused: Some((&sent, &problem)), ..Outcome::default() });
         assert!(page.contains(r#"value="chat""#) && page.contains("no response") && !page.contains("hunter2"), "{page}");
+    }
+
+    #[test]
+    fn the_accounts_events_go_to_a_destination_of_some_clusters_only_on_request() {
+        let account = |form: &str| serde_urlencoded::from_str::<NewDestination>(form).unwrap().request().account;
+        assert_eq!(["", "account=false", "clusters=shop", "clusters=shop&account=true"].map(account), [true, false, false, true].map(Some));
+    }
+
+    #[test]
+    fn the_list_says_whether_a_destination_receives_the_accounts_events() {
+        let sends = |account: bool| {
+            let destination = Destination { send: vec!["audit".into()], clusters: vec!["shop".into()], account, ..Destination::default() };
+            table("t", &[destination], false).into_string()
+        };
+        assert!(sends(true).contains(">audit of <code>shop</code> and of the whole account</td>"), "{}", sends(true));
+        assert!(sends(false).contains(">audit of <code>shop</code></td>"), "{}", sends(false));
     }
 
     #[test]
