@@ -269,8 +269,8 @@ pub struct Credentials {
     /// DNS names and IP addresses at which clients reach the tenant API, for `api-certificate`.
     #[arg(long, value_name = "NAME,…", value_delimiter = ',', value_parser = alt_name, required_if_eq("kind", "api-certificate"))]
     pub names: Vec<AltName>,
-    /// Lifetime of the certificate in seconds.
-    #[arg(long, default_value_t = crate::init::CREDENTIAL_LIFE.as_secs())]
+    /// Lifetime of the certificate in seconds. For `cluster-admin`, the default is an hour.
+    #[arg(long, default_value_t = crate::init::CREDENTIAL_LIFE.as_secs(), default_value_if("kind", "cluster-admin", "3600"))]
     pub life_seconds: u64,
     /// Output directory for `endpoint` and `api-certificate`; otherwise the kubeconfig file to write.
     #[arg(long, value_name = "PATH")]

@@ -190,6 +190,18 @@ pub fn cluster_admin(directory: &Directory, host: &HostFile, cluster: &ClusterId
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_an_operators_way_into_a_cluster_lasts_an_hour() {
+        let life = |flags: &[&str]| {
+            let all = [&["wheelhouse-host", "credentials", "--data-dir", "d", "--out", "o"], flags].concat();
+            let Some(crate::config::Command::Credentials(flags)) = <crate::config::Cli as clap::Parser>::parse_from(all).command else { panic!() };
+            flags.life_seconds
+        };
+        assert_eq!(life(&["cluster-admin", "--cluster", "c-uyijpxo5ci"]), 3600);
+        assert_eq!(life(&["cluster-admin", "--cluster", "c-uyijpxo5ci", "--life-seconds", "60"]), 60);
+        assert_eq!(life(&["operator"]), CREDENTIAL_LIFE.as_secs());
+    }
     use clap::Parser;
 
     #[test]
