@@ -46,11 +46,18 @@ pub fn object(tenant: &str, key: &NewKey, description: &str) -> ApiKey {
 }
 
 /// The grant of the `whr_` key that a request asks for, and its lifetime. Without a grant it is a `whk_` or a `whs_` key.
-fn plan(request: &ApiKeyRequest, settings: &AccountSettingsSpec) -> Result<(Option<Grant>, Option<Duration>), Problem> {
+///
+/// `left` is how long the creating key still lasts.
+fn plan(request: &ApiKeyRequest, settings: &AccountSettingsSpec, left: Option<Duration>) -> Result<(Option<Grant>, Option<Duration>), Problem> {
     if request.ttl_seconds.is_some_and(|seconds| !(1..=MAX_TTL_SECONDS).contains(&seconds)) {
         return Err(Problem::invalid("ttlSeconds", format!("must be between 1 and {MAX_TTL_SECONDS}")));
     }
-    let lifetime = account_settings::capped(settings, request.ttl_seconds.map(Duration::from_secs))?;
+    // Refused and not shortened, because this is how people replace a key that is about to expire.
+    if let Some(left) = left.map(|left| left.as_secs()).filter(|left| request.ttl_seconds > Some(*left)) {
+        let message = format!("must be at most {left}, because your own API key expires then; use a login or a key that lasts longer");
+        return Err(Problem::invalid("ttlSeconds", message));
+    }
+    let lifetime = account_settings::capped(settings, request.ttl_seconds.map(Duration::from_secs))?.into_iter().chain(left).min();
     let default = Grant::everywhere(if request.scope == Scope::Account { Role::Owner } else { Role::Admin });
     let grant = Grant { role: request.role.unwrap_or(default.role), clusters: request.clusters.as_ref().unwrap_or(&default.clusters).clone() };
     if request.scope == Scope::Account {
@@ -69,7 +76,7 @@ pub async fn make(app: &App, caller: &Caller, request: &ApiKeyRequest, draw: &mu
     let asked = request.max_cluster_ttl_seconds.map(|seconds| time_to_live::allowed(caller, "maxClusterTTLSeconds", seconds)).transpose()?;
     let max_cluster_ttl = asked.or(time_to_live::maximum(caller)).map(|ttl| ttl.as_secs());
     let (settings, now) = (settings_of(app, caller.id()).await?.spec, app.clock.now());
-    let (grant, lifetime) = plan(request, &settings)?;
+    let (grant, lifetime) = plan(request, &settings, caller.life_left(now))?;
     // A repeated request may draw a key that was just revoked, which the fleet would delete again.
     let key = loop {
         let key = if grant.is_some() { NewKey::with_role(caller.id(), draw) } else { NewKey::scoped(caller.id(), request.scope, draw) };
@@ -216,7 +223,7 @@ mod tests {
     }
 
     fn planned(body: Value, max_credential_days: Option<u32>) -> Value {
-        match plan(&request(body), &AccountSettingsSpec { max_credential_days, ..AccountSettingsSpec::default() }) {
+        match plan(&request(body), &AccountSettingsSpec { max_credential_days, ..AccountSettingsSpec::default() }, None) {
             Ok((grant, lifetime)) => json!([grant, lifetime.map(|lifetime| lifetime.as_secs())]),
             Err(problem) => json!(problem.errors[0].field),
         }

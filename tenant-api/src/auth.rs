@@ -228,6 +228,11 @@ impl Caller {
         &self.stored
     }
 
+    /// How long the caller's API key still lasts, and so the longest life of what it creates. A login has no such limit: its source is a role.
+    pub fn life_left(&self, now: Timestamp) -> Option<Duration> {
+        self.stored.expires_at().filter(|_| !self.stored.is_login()).map(|end| end.since(now))
+    }
+
     /// Whether the key starts with `whr_`.
     pub fn has_role_key(&self) -> bool {
         self.stored.is_login() || self.stored.spec.role.is_some()

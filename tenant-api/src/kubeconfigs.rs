@@ -33,6 +33,7 @@ pub async fn make(app: &App, caller: &Caller, name: &str, request: &CredentialRe
     let ttl = account_settings::capped(&settings, request.ttl_seconds.map(|_| ttl))?.map_or(ttl, |most| most.min(ttl));
     let bundle = bundle(app, &cluster).await?;
     let (id, now) = (draw.id(10), app.clock.now());
+    let ttl = caller.life_left(now).map_or(ttl, |left| left.min(ttl));
     let user = format!("tenant:{}:{id}", caller.id());
     let expires = time_text(now.plus(ttl));
     let mut secret = json!({

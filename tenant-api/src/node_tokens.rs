@@ -45,7 +45,7 @@ pub async fn make(app: &App, caller: &Caller, name: &str, request: &CredentialRe
     let ttl = settings_of(app, caller.id()).await?.spec.max_credential_lifetime().map_or(ttl, |most| most.min(ttl));
     let bundle = bundle(app, &cluster).await?;
     let (made, now) = (BootstrapToken::generate(|length| draw.bytes(length)), app.clock.now());
-    let expires = time_text(now.plus(ttl));
+    let expires = time_text(now.plus(caller.life_left(now).map_or(ttl, |left| left.min(ttl))));
     let mut object = made.secret(&expires, &request.description);
     lineage::record(&mut object, caller);
     let tenant_cluster = client_as(app, caller, &cluster, &bundle)?;

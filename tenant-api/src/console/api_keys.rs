@@ -24,9 +24,9 @@ use crate::pages::Page;
 use crate::problem::Problem;
 use crate::time_to_live;
 
-/// Lifetimes in seconds. The first leaves it to the account's limit.
+/// Lifetimes in seconds. The first leaves it to the [`limit`].
 const LIVES: [(&str, &str); 5] =
-    [("", "As long as the account allows"), ("86400", "1 day"), ("604800", "7 days"), ("2592000", "30 days"), ("7776000", "90 days")];
+    [("", "As long as allowed"), ("86400", "1 day"), ("604800", "7 days"), ("2592000", "30 days"), ("7776000", "90 days")];
 
 const DEFAULT_TTL_SECONDS: u64 = 30 * 86_400;
 
@@ -50,7 +50,7 @@ impl NewKey {
         if self.role.is_empty() { Role::User.as_str() } else { &self.role }
     }
 
-    /// One of [`LIVES`]. An account's `limit` below the default takes its place.
+    /// One of [`LIVES`]. A `limit` below the default takes its place.
     fn ttl(&self, limit: Option<Duration>) -> String {
         self.ttl.clone().unwrap_or_else(|| if allows(limit, DEFAULT_TTL_SECONDS) { DEFAULT_TTL_SECONDS.to_string() } else { String::new() })
     }
@@ -73,9 +73,10 @@ fn allows(limit: Option<Duration>, seconds: u64) -> bool {
     limit.is_none_or(|limit| seconds <= limit.as_secs())
 }
 
-/// The account's limit on the life of credentials.
+/// The longest life of a new key: the account's limit, or what is left of the session's own key.
 async fn limit(session: &Session) -> Result<Option<Duration>, Problem> {
-    Ok(settings_of(&session.app, session.caller.id()).await?.spec.max_credential_lifetime())
+    let of_account = settings_of(&session.app, session.caller.id()).await?.spec.max_credential_lifetime();
+    Ok(of_account.into_iter().chain(session.caller.life_left(session.app.clock.now())).min())
 }
 
 /// What the request adds to the page.

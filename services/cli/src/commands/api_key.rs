@@ -35,6 +35,9 @@ pub async fn run(connection: &Connection, output: Output, command: ApiKey) -> Re
             let request = ApiKeyRequest { description, scope: Scope::Account, role, clusters, ttl_seconds, max_cluster_ttl_seconds };
             let key = api.create_api_key(&request).await?;
             output::credential(output, &key, &key.text);
+            if let Some(expires) = key.key.expires_at.as_ref().filter(|_| ttl.is_none() && output.is_table()) {
+                output::hint(&format!("The key expires at {expires}, the latest that your own key and the account allow."));
+            }
         }
         ApiKey::List => {
             let keys = api.api_keys().await?;

@@ -209,7 +209,15 @@ fn pod_cidrs(cluster: &types::Cluster) -> String {
 
 pub async fn issue(api: &Api, name: &str, ttl: Option<Duration>) -> Result<Reply<NewKubeconfig>, CliError> {
     let request = CredentialRequest { ttl_seconds: ttl.map(|ttl| ttl.as_secs()), description: "wheelhouse CLI".into() };
-    Ok(api.create_kubeconfig(name, &request).await?)
+    let issued = api.create_kubeconfig(name, &request).await?;
+    let times = [issued.credential.created_at.as_deref().unwrap_or_default(), &issued.credential.expires_at].map(str::parse::<jiff::Timestamp>);
+    // The two times are from different hosts' clocks.
+    if let (Some(asked), [Ok(created), Ok(expires)]) = (ttl, times)
+        && expires.duration_since(created).unsigned_abs() + Duration::from_secs(60) < asked
+    {
+        output::warn(&format!("the kubeconfig expires with your API key, at {expires}"));
+    }
+    Ok(issued)
 }
 
 /// Issues a kubeconfig and merges it into `file`.

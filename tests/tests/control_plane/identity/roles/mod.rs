@@ -27,6 +27,7 @@ fn roles_limit_every_route_and_cannot_be_raised() {
     people_act_under_their_own_name(&company, &own);
     stolen_key_reads_nothing_from_outside_the_address_list(&own);
     keys_expire_and_the_account_caps_them(&own);
+    nothing_outlasts_the_key_that_created_it(&own);
     logins_are_revoked_by_user(&own, &other);
     last_owner_stays(&company.account("last"));
 }
@@ -188,6 +189,22 @@ fn keys_expire_and_the_account_caps_them(own: &Account) {
     }
     assert_eq!(own.api.call("PATCH", "/v1/settings", json!({"maxCredentialDays": 0})).json(), json!({}));
     assert!(string(&own.api.call("POST", "/v1/api-keys", json!({})).json()["key"]).starts_with("whk_"));
+}
+
+fn nothing_outlasts_the_key_that_created_it(own: &Account) {
+    let source = own.api.call("POST", "/v1/api-keys", json!({"ttlSeconds": 300})).json();
+    let brief = own.api.with_bearer(&string(&source["key"]));
+    for (path, body) in [
+        ("/v1/api-keys", json!({})),
+        ("/v1/api-keys", json!({"scope": "kubernetes"})),
+        ("/v1/clusters/shop/kubeconfigs", json!({})),
+        ("/v1/clusters/shop/kubeconfigs", json!({"ttlSeconds": 31_536_000})),
+        ("/v1/clusters/shop/node-tokens", json!({})),
+    ] {
+        assert_eq!(brief.call("POST", path, body.clone()).json()["expiresAt"], source["expiresAt"], "{path} {body}");
+    }
+    let refused = brief.call("POST", "/v1/api-keys", json!({"ttlSeconds": 301}));
+    assert!(refused.status == 422 && refused.body.contains("your own API key expires"), "{refused:?}");
 }
 
 fn logins_are_revoked_by_user(own: &Account, other: &Account) {
