@@ -7,7 +7,8 @@ use wheelhouse_kinds::fleet::limits::{Limit, Usage};
 const NEAR_PERCENT: u64 = 80;
 
 /// Why a cluster is not within its limits while its leader refuses growth.
-pub(super) const NO_GROWTH: &str = "a host is short of memory, so the cluster cannot grow; delete objects or ask the operator to add hosts";
+pub(super) const NO_GROWTH: &str = "a host is short of memory, so the cluster's stored objects cannot grow, and writes fail with \"database space \
+                                    exceeded\"; delete objects or ask the operator to add hosts";
 
 /// For each limit, the report that is nearest to it.
 pub(super) fn highest<'a>(reports: impl Iterator<Item = &'a Usage>) -> Vec<Usage> {
