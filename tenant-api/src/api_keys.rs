@@ -18,7 +18,7 @@ use wheelhouse_tenant_types::parse::ROLE_KEY_PREFIX;
 use wheelhouse_tenant_types::{ApiKey as PublicKey, ApiKeyRequest, Items, NewApiKey, Scope, UserQuery};
 
 use crate::accounts::account_settings;
-use crate::accounts::stored_keys::{delete, of_user};
+use crate::accounts::stored_keys::{delete, of_user, public};
 use crate::auth::{Caller, NewKey, lineage, settings_of};
 use crate::draw::Draw;
 use crate::idempotency::Idempotency;
@@ -152,26 +152,6 @@ pub(crate) async fn revoke_all(app: &App, caller: &Caller, keys: &[ApiKey]) -> R
         delete(caller, key.name()).await?;
     }
     Ok(())
-}
-
-pub(crate) fn public(key: &ApiKey) -> PublicKey {
-    // A login has no grant of its own.
-    let grant = key.grants(&AccountSettingsSpec::default()).0.pop();
-    let text = |text: &String| Some(text.clone()).filter(|text| !text.is_empty());
-    PublicKey {
-        scope: if key.scope() == Some(KUBERNETES_SCOPE) { Scope::Kubernetes } else { Scope::Account },
-        id: key.name().to_owned(),
-        description: key.spec.description.clone(),
-        created_at: key.metadata.creation_timestamp.as_ref().map(|at| at.0.to_string()),
-        role: grant.as_ref().map(|grant| grant.role.to_string()),
-        clusters: grant.map(|grant| grant.clusters).unwrap_or_default(),
-        user: text(&key.spec.user),
-        groups: key.spec.groups.clone(),
-        created_by: text(&key.spec.created_by),
-        expires_at: key.spec.expires_at.as_ref().map(|at| at.0.to_string()),
-        last_used_at: key.spec.last_used_at.as_ref().map(|at| at.0.to_string()),
-        max_cluster_ttl_seconds: MAX_CLUSTER_TTL.get(&key.metadata),
-    }
 }
 
 /// What an `Idempotency-Key` is scoped to. Keys with different rights must never share a secret: a revoked viewer would know an owner's.

@@ -51,7 +51,7 @@ pub async fn remove(app: &App, caller: &Caller, id: &str) -> Result<(), Problem>
 pub async fn remaining(app: &App, caller: &Caller, question: impl FnOnce(&Access<'_>) -> Vec<String>) -> Result<Vec<String>, Problem> {
     let members: Vec<Member> = settings_of(app, caller.id()).await?.spec.members.iter().map(Member::of).collect();
     let keys = stored_keys::select(&caller.api_keys(), "login", ListOptions::default()).await?;
-    let keys: Vec<_> = keys.iter().map(crate::api_keys::public).collect();
+    let keys: Vec<_> = keys.iter().map(stored_keys::public).collect();
     Ok(question(&Access { members: members.iter().collect(), keys: keys.iter().collect() }))
 }
 
