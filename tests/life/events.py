@@ -251,7 +251,7 @@ def host_port_53(life: Life) -> None:
     if not resolves_locally:
         life.check()
     life.site.text("DELETE", pod)
-    until("the host port is closed", lambda: "udp . 53" not in life.machine.run("nft list ruleset"))
+    until("the host port is closed", lambda: "udp . 53" not in life.machine.run("nft list table ip wheelhouse-hostports"))
     life.own_services = own_services
 
 

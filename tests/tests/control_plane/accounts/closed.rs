@@ -59,7 +59,7 @@ fn only_the_first_account_and_named_ones_get_local_machines() {
     until("the first account has the provider", SOON, || has_local(&first).then_some(()));
     assert_eq!([has_local(&second), has_local(&third)], [false, false]);
     second.cli("cluster create shop --wait").ok();
-    let create = "node-group create shop pool --provider local --desired 0";
+    let create = "node-group create shop pool --provider local --desired 0 --max 1";
     second.cli(create).assert_refused("ask the operator");
 
     let id = id_of(&second);
