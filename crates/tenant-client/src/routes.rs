@@ -135,7 +135,7 @@ impl Api {
         self.delete(&of_cluster(name, "")?).await
     }
 
-    /// [`Api::follow`] for a cluster.
+    /// `Api::follow` for a cluster.
     pub async fn follow_cluster(
         &self,
         name: &str,
@@ -214,7 +214,7 @@ impl Api {
         self.delete(&of_group(cluster, name)?).await
     }
 
-    /// [`Api::follow`] for a node group.
+    /// `Api::follow` for a node group.
     pub async fn follow_node_group(
         &self,
         cluster: &str,
