@@ -1,8 +1,7 @@
 //! Forms: what proves that a page of ours was sent, and by whom, and that it was sent once.
 //!
-//! Each form carries a hidden token of its own: random bytes, the time, and a MAC over both and the session's id. Nobody else's page can have it
-//! (no request forgery), it is worth nothing in another session, and the server uses it up (`claim`). Besides, a request that says that it
-//! comes from another site is refused outright.
+//! Each form has its own hidden token: random bytes, the time, and a MAC over both and the session's id. The MAC prevents CSRF, and makes the token
+//! invalid in other sessions. The server accepts a token once (`claim`). It also refuses requests that the browser marks as cross-site.
 //!
 //! Views get one token for their page, `<nonce and time>.<MAC>`, which never leaves the process. Its MAC is the key that signs each form's nonce.
 
