@@ -158,14 +158,11 @@ impl CpuBudget {
                 return Poll::Ready(None);
             }
             let _in_lane = (place != SHARED).then(|| InLane::enter(&self.0.polls_in_lane));
-            let _admitted = if place == SHARED {
-                None
-            } else {
+            if place != SHARED {
                 self.0.lanes.pause(place);
                 began = self.0.lanes.now();
-                let Some(admitted) = self.0.lanes.admit() else { return Poll::Pending };
-                Some(admitted)
-            };
+            }
+            let Some(_admitted) = self.0.lanes.admit() else { return Poll::Pending };
             let polled = {
                 let _outer = Outer(CURRENT.replace(Some(self.clone())));
                 Pin::new(&mut work).poll(cx)

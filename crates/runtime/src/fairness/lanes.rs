@@ -61,14 +61,14 @@ pub struct Lanes {
     pub watchdog: Watchdog,
     epoch: Instant,
     closed: AtomicBool,
-    /// Each poll in a lane holds this for reading.
+    /// Each poll of a cluster's task holds this for reading.
     polls: RwLock<()>,
 }
 
-/// Closes the lanes when dropped: their clusters' tasks are never polled there again.
+/// Closes the lanes when dropped: their clusters' tasks are never polled again.
 ///
 /// A task keeps its timers on the runtime that it came from, and tokio panics if one is polled after that runtime has ended. So drop this before
-/// the shared runtime.
+/// the shared runtime, which does not even wait for its own polls that are in `block_in_place`.
 #[must_use = "dropping it closes the lanes"]
 pub struct CloseOnDrop(Arc<Lanes>);
 
@@ -76,7 +76,7 @@ impl Drop for CloseOnDrop {
     fn drop(&mut self) {
         self.0.closed.store(true, Ordering::Relaxed);
         if self.0.polls.try_write_for(CLOSE_TIMEOUT).is_none() {
-            tracing::warn!("a task in a lane does not yield; not waiting for it");
+            tracing::warn!("a cluster's task does not yield; not waiting for it");
         }
     }
 }
@@ -112,7 +112,7 @@ impl Lanes {
         CloseOnDrop(Arc::clone(self))
     }
 
-    /// Permits one poll in a lane, unless the lanes are closed.
+    /// Permits one poll, unless the lanes are closed.
     pub(crate) fn admit(&self) -> Option<RwLockReadGuard<'_, ()>> {
         // Polls nest, so one must not queue behind a writer that waits for the outer one. The lock also orders the flag.
         let polling = self.polls.read_recursive();
