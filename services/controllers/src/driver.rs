@@ -247,6 +247,7 @@ impl Driver {
                     self.wake.notify_one();
                     break;
                 }
+                watchdog::until_allowed().await;
                 let waited = room.next_turn();
                 let has_turn = waited.is_some();
                 let Some(key) = waited.or_else(|| self.queue.lock().pop(self.clock.now())) else { break };

@@ -3,16 +3,21 @@
 //! A reconcile is a plain call, so nothing can cancel it. [`watch`] notes what the call works on, and another thread asks for the
 //! [`Watchdog::runaways`]. A call that outgrows its room is halted before the kernel kills the process. Only a restart gets that thread back,
 //! or one that loops.
+//!
+//! Many calls that each fit could still fill the host between two passes of the memory guard. So what they keep counts against an allowance,
+//! and controllers [wait](until_allowed) for the next pass once it is used up.
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use rustix::process::Pid;
+use tokio::sync::Notify;
 use wheelhouse_base::{ClusterId, Revision};
+use wheelhouse_heap::Account;
 
 use crate::cpu_time::{self, CpuBudget};
 
@@ -60,6 +65,9 @@ pub struct Runaway {
 /// The watched calls of all clusters.
 pub struct Watchdog {
     room: AtomicU64,
+    /// The bytes that all calls together may still keep.
+    allowance: AtomicI64,
+    renewed: Notify,
     calls: Mutex<Vec<Call>>,
     panics: Mutex<Vec<Runaway>>,
 }
@@ -77,7 +85,8 @@ struct Call {
 
 impl Default for Watchdog {
     fn default() -> Self {
-        Self { room: AtomicU64::new(u64::MAX), calls: Mutex::default(), panics: Mutex::default() }
+        let (renewed, calls, panics) = Default::default();
+        Self { room: AtomicU64::new(u64::MAX), allowance: AtomicI64::new(i64::MAX), renewed, calls, panics }
     }
 }
 
@@ -85,6 +94,12 @@ impl Watchdog {
     /// Sets the memory that each call may add from now on.
     pub fn set_room(&self, bytes: u64) {
         self.room.store(bytes, Ordering::Relaxed);
+    }
+
+    /// Sets the memory that all calls together may keep until this is called again.
+    pub fn allow(&self, bytes: u64) {
+        self.allowance.store(i64::try_from(bytes).unwrap_or(i64::MAX), Ordering::Relaxed);
+        self.renewed.notify_waiters();
     }
 
     /// Returns each runaway once. A call loops if it has used `patience` of CPU time since this first found it.
@@ -132,7 +147,11 @@ pub fn watch<T>(subject: impl FnOnce() -> Subject, work: impl FnOnce() -> T) -> 
     let room = watchdog.room.load(Ordering::Relaxed);
     let call = Call { budget: budget.clone(), subject: subject(), thread, room, is_halted: Arc::clone(&is_halted), first_seen: None };
     watchdog.calls.lock().push(call);
+    let account = Account::current();
+    let held = || account.as_ref().map_or(0, Account::bytes);
+    let before = held();
     let result = wheelhouse_heap::halt_beyond(room, is_halted, work);
+    watchdog.allowance.fetch_sub(held().saturating_sub(before).cast_signed(), Ordering::Relaxed);
     let call = watchdog.calls.lock().extract_if(.., |call| call.thread == thread).next();
     if let Err(Reported(message)) = &result
         && let Some(runaway) = call.and_then(|call| call.runaway(Failure::Panicked(message.clone())))
@@ -140,6 +159,19 @@ pub fn watch<T>(subject: impl FnOnce() -> Subject, work: impl FnOnce() -> T) -> 
         watchdog.record_panic(runaway);
     }
     result
+}
+
+/// Returns once the calling task may [`watch`] another call. The system cluster never waits.
+pub async fn until_allowed() {
+    let Some(budget) = cpu_time::current().filter(|budget| budget.owner().is_some()) else { return };
+    let watchdog = &budget.lanes().watchdog;
+    let is_used_up = || watchdog.allowance.load(Ordering::Relaxed) <= 0;
+    while is_used_up() {
+        let renewed = watchdog.renewed.notified();
+        if is_used_up() {
+            renewed.await;
+        }
+    }
 }
 
 /// The message that a panic was raised with.
@@ -156,8 +188,6 @@ fn thread_time(thread: Pid) -> Option<Duration> {
 
 #[cfg(test)]
 mod tests {
-    use wheelhouse_heap::Account;
-
     use super::*;
     use crate::cpu_time::meter_with;
     use crate::lanes::Lanes;
@@ -211,6 +241,26 @@ mod tests {
         assert!(matches!(runaway.failure, Failure::Looping(used) if used >= patience) && &*runaway.subject.name == "stuck");
         assert!(lanes.watchdog.runaways(Duration::ZERO).is_empty());
         drop(release);
+    }
+
+    #[tokio::test]
+    async fn calls_that_together_keep_more_than_the_allowance_wait_for_the_next() {
+        let (lanes, [budget, _]) = budgets();
+        let account = Account::default();
+        let own = account.clone();
+        let reconcile = async move {
+            loop {
+                until_allowed().await;
+                own.charge(|| watch(named("job"), || own.add(400))).unwrap();
+            }
+        };
+        let mut task = std::pin::pin!(meter_with(Some(budget), reconcile));
+        let held = [1000, 1].map(|allowance| {
+            lanes.watchdog.allow(allowance);
+            assert!(task.as_mut().poll(&mut std::task::Context::from_waker(std::task::Waker::noop())).is_pending());
+            account.bytes()
+        });
+        assert_eq!(held, [1200, 1600]);
     }
 
     #[tokio::test]

@@ -107,6 +107,7 @@ impl Guard {
         let host = Arc::clone(&self.host);
         let limit = host.memory.limit;
         host.lanes.watchdog.set_room(policy::room(used, limit));
+        host.lanes.watchdog.allow(policy::allowance(used, limit));
         if now >= self.period_began + PERIOD {
             self.period_began = now;
             host.running().values().for_each(|replica| replica.memory.begin_period());

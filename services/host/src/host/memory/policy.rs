@@ -136,6 +136,11 @@ pub fn room(used: u64, limit: u64) -> u64 {
     percent_of(limit, Level::NoGrowth.start_percent().midpoint(FULL_PERCENT)).saturating_sub(used).max(limit / 16).max(MIN_ROOM)
 }
 
+/// The bytes that all reconciles may keep until the guard's next pass: half of the way to [`Level::Waiting`], so that the guard sees it coming.
+pub fn allowance(used: u64, limit: u64) -> u64 {
+    (percent_of(limit, Level::Waiting.start_percent()).saturating_sub(used) / 2).max(percent_of(limit, 1))
+}
+
 /// Whether a replica of `needed` bytes may start.
 pub fn fits(used: u64, needed: u64, limit: u64) -> bool {
     used.saturating_add(needed) < percent_of(limit, FULL_PERCENT)
@@ -190,6 +195,7 @@ mod tests {
     #[test]
     fn a_reconcile_may_take_what_is_free_and_a_little_more_on_a_full_host() {
         assert_eq!([room(20 * GIB, LIMIT), room(99 * GIB, LIMIT), room(290 << 20, 300 << 20)], [65 * GIB, LIMIT / 16, MIN_ROOM]);
+        assert_eq!([20, 91, 99].map(|percent| allowance(percent * GIB, LIMIT) / GIB), [36, 1, 1]);
     }
 
     #[test]
