@@ -23,7 +23,7 @@ pub struct ForwardProxy {
     address: String,
     /// `user:password` in base64.
     credentials: Option<String>,
-    /// In lower case, separated by commas.
+    /// Separated by commas.
     exceptions: String,
 }
 
@@ -51,7 +51,7 @@ impl ForwardProxy {
             STANDARD.encode(percent_decode_str(user).chain(colon).collect::<Vec<u8>>())
         });
         let address = format!("{}:{}", authority.host(), authority.port_u16().unwrap_or(80));
-        Ok(Some(Self { address, credentials, exceptions: exceptions.to_ascii_lowercase() }))
+        Ok(Some(Self { address, credentials, exceptions: exceptions.to_owned() }))
     }
 
     /// The proxy's `host:port`.
@@ -61,8 +61,7 @@ impl ForwardProxy {
 
     /// Whether no exception matches. Names are compared, and not resolved.
     pub fn serves(&self, host: &str, port: u16) -> bool {
-        let host = host.trim_matches(['[', ']']).to_ascii_lowercase();
-        !self.exceptions.split(',').any(|exception| covers(exception.trim(), &host, port))
+        !is_excepted(&self.exceptions, host, port)
     }
 
     /// Turns a connection to the proxy into one to `target`, a `host:port`. Set a deadline around it.
@@ -95,6 +94,12 @@ impl fmt::Debug for ForwardProxy {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "ForwardProxy({})", self.address)
     }
+}
+
+/// Whether a list in the form of `NO_PROXY` covers the host.
+pub fn is_excepted(exceptions: &str, host: &str, port: u16) -> bool {
+    let host = host.trim_matches(['[', ']']).to_ascii_lowercase();
+    exceptions.to_ascii_lowercase().split(',').any(|exception| covers(exception.trim(), &host, port))
 }
 
 fn covers(exception: &str, host: &str, port: u16) -> bool {
