@@ -1,5 +1,6 @@
 //! The shells of effects.
 
+mod aggregated;
 mod availability;
 mod certificates;
 mod discovery;
@@ -57,6 +58,7 @@ impl EffectHandler for ApiEffects {
             EffectKind::ReadScale => return with_timeout(scale::read(&self.client, &effect.input)).await,
             EffectKind::UpdateScale => return with_timeout(scale::update(&self.client, &effect.input)).await,
             EffectKind::RewriteObjects => return rewrite::page(&self.client, &effect.input).await.map(|page| json!(page)),
+            EffectKind::EmptyAggregated => return aggregated::empty(&self.client, &effect.input).await.map(|left| json!(left)),
             _ => return self.others.run(effect).await,
         };
         if effect.kind == EffectKind::CheckApi {

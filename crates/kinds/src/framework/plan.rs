@@ -166,6 +166,8 @@ pub enum EffectKind {
     UpdateScale,
     /// Sends an empty patch to each object of one page of a list. Input: `group`, `resource`, and the `continue` token, empty at first.
     RewriteObjects,
+    /// Deletes a namespace's objects behind aggregated APIs. Input: `namespace`, and `apis`, a list of group and version. Returns what is left.
+    EmptyAggregated,
 }
 
 fn key_of(meta: &ObjectMeta) -> Key {

@@ -11,6 +11,7 @@ mod essentials;
 mod flow_defaults;
 mod garbage_collector;
 mod minors;
+mod namespaces;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -24,7 +24,7 @@ pub struct Mapping {
     /// Path of the group version, such as `/apis/apps/v1`.
     #[serde(skip)]
     prefix: String,
-    name: String,
+    pub name: String,
     kind: String,
     pub namespaced: bool,
     verbs: Option<Vec<String>>,
@@ -53,15 +53,20 @@ impl Mapping {
         Self::find_preferred(client, group, &|resource: &Self| resource.name == plural).await
     }
 
-    async fn find(client: &Client, group: &str, version: &str, matches: Matcher<'_>) -> Result<Option<Self>, LookupError> {
+    /// The resources of one version, without subresources. Empty if it is not served.
+    pub async fn all(client: &Client, group: &str, version: &str) -> Result<Vec<Self>, LookupError> {
         let prefix =
             if group.is_empty() { format!("/api/{}", segment(version)?) } else { format!("/apis/{}/{}", segment(group)?, segment(version)?) };
         let resources = match client.read::<ResourceList>(&prefix).await {
             Err(error) if error.is_not_found() => None,
             list => list?.resources,
         };
-        let found = resources.into_iter().flatten().find(|resource| !resource.name.contains('/') && matches(resource));
-        Ok(found.map(|resource| Self { prefix, ..resource }))
+        let resources = resources.into_iter().flatten().filter(|resource| !resource.name.contains('/'));
+        Ok(resources.map(|resource| Self { prefix: prefix.clone(), ..resource }).collect())
+    }
+
+    async fn find(client: &Client, group: &str, version: &str, matches: Matcher<'_>) -> Result<Option<Self>, LookupError> {
+        Ok(Self::all(client, group, version).await?.into_iter().find(matches))
     }
 
     async fn find_preferred(client: &Client, group: &str, matches: Matcher<'_>) -> Result<Option<Self>, LookupError> {
@@ -97,8 +102,13 @@ impl Mapping {
 
     /// The path of an object. An empty namespace addresses a cluster-scoped one.
     pub fn path(&self, namespace: &str, name: &str) -> Result<String, LookupError> {
+        Ok(format!("{}/{}", self.collection(namespace)?, segment(name)?))
+    }
+
+    /// The path of the objects in a namespace, or of cluster-scoped ones.
+    pub fn collection(&self, namespace: &str) -> Result<String, LookupError> {
         let scope = if namespace.is_empty() { String::new() } else { format!("/namespaces/{}", segment(namespace)?) };
-        Ok(format!("{}{scope}/{}/{}", self.prefix, segment(&self.name)?, segment(name)?))
+        Ok(format!("{}{scope}/{}", self.prefix, segment(&self.name)?))
     }
 }
 

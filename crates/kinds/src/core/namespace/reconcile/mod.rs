@@ -1,5 +1,6 @@
 //! Controllers keyed by a namespace.
 
+pub mod aggregated;
 mod namespace_controller;
 mod root_ca_certificate_publisher;
 

@@ -1,7 +1,7 @@
 //! `namespace-controller`: empties a namespace that is being deleted, then releases it.
 //!
 //! Pods go first (KEP-5080), so that nothing they rely on, such as a NetworkPolicy, is taken from under them. What holds the deletion up is
-//! told in the five conditions that upstream keeps.
+//! told in the five conditions that upstream keeps. Objects behind aggregated APIs go with the rest, so a namespace waits while such an API is down.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,6 +11,7 @@ use k8s_openapi::api::core::v1::{Namespace, NamespaceCondition};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde_json::json;
 
+use super::aggregated::{self, API_SERVICES, Left};
 use crate::framework::dependency::{Dependency, same_object};
 use crate::plan::{DeleteOptions, MAX_OPERATIONS, Operation, Plan, Propagation};
 use crate::reconciler::{ANY, Context, Reconciler, Trigger};
@@ -22,6 +23,8 @@ const PODS: ResourceName = ResourceName::new("", "pods");
 const FINALIZER: &str = "kubernetes";
 /// The longest back-off, as in Kubernetes: no trigger covers the removal of a policy or webhook.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(60);
+/// No watch reports the objects of aggregated APIs, or their return.
+const AGGREGATED_INTERVAL: Duration = Duration::from_secs(5);
 
 pub struct NamespaceController;
 
@@ -30,6 +33,8 @@ pub struct NamespaceController;
 struct Remaining {
     per_resource: BTreeMap<String, usize>,
     per_finalizer: BTreeMap<String, usize>,
+    undiscovered: Vec<String>,
+    failures: Vec<String>,
 }
 
 impl Remaining {
@@ -48,6 +53,18 @@ impl Remaining {
             }
         }
         remaining
+    }
+
+    fn add(&mut self, left: Left) {
+        self.per_resource.extend(left.objects);
+        for (finalizer, count) in left.finalizers {
+            *self.per_finalizer.entry(finalizer).or_default() += count;
+        }
+        (self.undiscovered, self.failures) = (left.undiscovered, left.failures);
+    }
+
+    fn is_empty(&self) -> bool {
+        self.per_resource.is_empty() && self.undiscovered.is_empty() && self.failures.is_empty()
     }
 }
 
@@ -85,7 +102,11 @@ impl Reconciler for NamespaceController {
                 if ending { vec![key] } else { Vec::new() }
             },
         };
-        vec![Trigger::itself(NAMESPACES), content]
+        let apis = Trigger {
+            resource: API_SERVICES,
+            keys: |view, _| view.records(&NAMESPACES, None).filter(|record| record.deleting()).map(|record| record.key.clone()).collect(),
+        };
+        vec![Trigger::itself(NAMESPACES), content, apis]
     }
 
     fn reconcile(&self, key: &Key, view: &View, cx: &Context<'_>, _: &mut ()) -> Plan {
@@ -102,8 +123,22 @@ impl Reconciler for NamespaceController {
             plan.requeue_at = Some(cx.now);
             return plan;
         }
-        let remaining = Remaining::of(&key.name, view);
-        if remaining.per_resource.is_empty() {
+        let mut remaining = Remaining::of(&key.name, view);
+        // An effect runs only if the plan's deletions succeed, so a refusal is reported without it.
+        if view.records(&PODS, Some(&key.name)).next().is_none() && (plan.operations.is_empty() || refusal(cx).is_none()) {
+            match aggregated::left(&key.name, namespace.metadata.uid.as_deref().unwrap_or_default(), view, cx) {
+                Ok(left) if left == Left::default() => {}
+                Ok(left) => {
+                    remaining.add(left);
+                    plan.requeue_no_later_than(cx.now.plus(AGGREGATED_INTERVAL));
+                }
+                Err(effect) => {
+                    plan.effects.push(effect);
+                    return plan;
+                }
+            }
+        }
+        if remaining.is_empty() {
             let mut object = view.record(&NAMESPACES, key).map(|record| record.value()).unwrap_or_default();
             object["spec"]["finalizers"] = json!(finalizers.iter().filter(|f| *f != FINALIZER).collect::<Vec<_>>());
             plan.operations.push(Operation::Update { resource: NAMESPACES, subresource: "finalize", object });
@@ -133,16 +168,22 @@ fn conditions_update(namespace: &Namespace, remaining: &Remaining, view: &View, 
         let parts: Vec<String> = remaining.per_finalizer.iter().map(|(f, n)| format!("{f} in {n} resource instances")).collect();
         ("SomeFinalizersRemain", format!("Some content in the namespace has finalizers remaining: {}", parts.join(", ")))
     });
-    let refused = refusal(cx).map(|message| {
+    let refused = refusal(cx).or(remaining.failures.first().map(String::as_str)).map(|message| {
         // The first message stays. Refusals arrive in any order, and each new message would trigger another attempt at once.
         let reported = conditions.iter().find(|condition| condition.reason.as_deref() == Some("ContentDeletionFailed"));
         let reported = reported.and_then(|condition| condition.message.clone());
         ("ContentDeletionFailed", reported.unwrap_or_else(|| format!("Failed to delete all resource types, 1 remaining: {message}")))
     });
-    let none = || None::<(&str, String)>;
+    let undiscovered = (!remaining.undiscovered.is_empty()).then(|| {
+        let (count, causes) = (remaining.undiscovered.len(), remaining.undiscovered.join(", "));
+        (
+            "DiscoveryFailed",
+            format!("Discovery failed for some groups, {count} failing: unable to retrieve the complete list of server APIs: {causes}"),
+        )
+    });
     let wanted = [
-        ("NamespaceDeletionDiscoveryFailure", none(), "ResourcesDiscovered", "All resources successfully discovered"),
-        ("NamespaceDeletionGroupVersionParsingFailure", none(), "ParsedGroupVersions", "All legacy kube types successfully parsed"),
+        ("NamespaceDeletionDiscoveryFailure", undiscovered, "ResourcesDiscovered", "All resources successfully discovered"),
+        ("NamespaceDeletionGroupVersionParsingFailure", None, "ParsedGroupVersions", "All legacy kube types successfully parsed"),
         ("NamespaceDeletionContentFailure", refused, "ContentDeleted", "All content successfully deleted, may be waiting on finalization"),
         ("NamespaceContentRemaining", content, "ContentRemoved", "All content successfully removed"),
         ("NamespaceFinalizersRemaining", finalizers, "ContentHasNoFinalizers", "All content-preserving finalizers finished"),
@@ -203,6 +244,29 @@ mod tests {
         let plan = plan(&world);
         let [Operation::Update { subresource: "finalize", object, .. }] = &plan.operations[..] else { panic!("{plan:?}") };
         assert_eq!(object["spec"]["finalizers"], json!([]));
+    }
+
+    #[test]
+    fn a_namespace_is_released_only_when_its_aggregated_apis_have_nothing_left() {
+        let mut world = World::new().with(TERMINATING);
+        for (name, service) in [("v1.apps", json!(null)), ("v1.db.example.com", json!({"name": "db"}))] {
+            let spec = json!({"group": &name[3..], "version": "v1", "service": service});
+            world.put(json!({"apiVersion": "apiregistration.k8s.io/v1", "kind": "APIService", "metadata": {"name": name}, "spec": spec}));
+        }
+        let asked = plan(&world);
+        assert_eq!((asked.operations.len(), &asked.effects[0].input["apis"]), (0, &json!([["db.example.com", "v1"]])));
+        let after = |left: Left| {
+            let effects = BTreeMap::from([((asked.effects[0].kind, asked.effects[0].id.clone()), Ok(json!(left)))]);
+            let plan = NamespaceController.reconcile(&Key::cluster("a"), world.view(), &Context { effects: &effects, ..context() }, &mut ());
+            let [Operation::Update { subresource, object, .. }] = &plan.operations[..] else { panic!("{plan:?}") };
+            let conditions = object["status"]["conditions"].as_array().into_iter().flatten();
+            let reasons: Vec<_> = conditions.filter(|condition| condition["status"] == "True").map(|condition| &condition["reason"]).collect();
+            json!([subresource, reasons, plan.requeue_at.is_some()])
+        };
+        assert_eq!(after(Left::default()), json!(["finalize", [], false]));
+        assert_eq!(after(Left { undiscovered: vec!["down".into()], ..Left::default() }), json!(["status", ["DiscoveryFailed"], true]));
+        assert_eq!(after(Left { failures: vec!["denied".into()], ..Left::default() }), json!(["status", ["ContentDeletionFailed"], true]));
+        assert_eq!(after(Left { objects: [("logins".into(), 1)].into(), ..Left::default() }), json!(["status", ["SomeResourcesRemain"], true]));
     }
 
     #[test]
