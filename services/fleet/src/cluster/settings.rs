@@ -29,6 +29,8 @@ pub(super) fn not_applied(cluster: &Cluster) -> Option<Reading<'static>> {
     let unreadable = UNATTENDED.iter().find_map(|setting| Some((setting.name, setting.parse(&Setting::text(&settings.get(setting))).err()?)));
     let (reason, message) = if let Some((name, rule)) = unreadable {
         ("Unreadable", format!("{name} has no effect, because it {rule}"))
+    } else if let Some(name) = settings.unknown().next() {
+        ("Unknown", format!("{name} has no effect, because this release has no such setting; check its spelling"))
     } else if cluster.spec.deletion_protection && cluster.expires_at().is_some() {
         ("Protected", format!("the cluster does not expire: {PROTECTED_AND_EXPIRING}"))
     } else if settings.read(&MAINTENANCE_WINDOW).is_none() && !maintenance_plan::chosen(cluster).is_empty() {
@@ -48,4 +50,21 @@ pub(super) fn reservation(cluster: &Cluster, is_overbooked: bool) -> Option<Read
         ("Reserved", format!("{size} is reserved for each replica"))
     };
     Some(Reading { kind: MEMORY_RESERVED, status: Some(!is_overbooked), reason, message })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_misspelt_setting_is_named() {
+        let with = |name: &str| {
+            let metadata = json!({"annotations": {format!("settings.fleet.wheelhouse.dev/{name}"): "2Gi"}});
+            not_applied(&serde_json::from_value(json!({"metadata": metadata})).unwrap()).map(|reading| reading.message)
+        };
+        assert_eq!(with("reservedMemory"), None);
+        assert!(with("reserveMemory").unwrap().starts_with("reserveMemory has no effect"));
+    }
 }

@@ -6,9 +6,9 @@ use serde_json::json;
 use wheelhouse_base::Moment;
 use wheelhouse_kinds::fleet::cluster::ClusterSpec;
 use wheelhouse_kinds::fleet::cluster::backup::Origin;
-use wheelhouse_kinds::fleet::cluster::settings::table::ADDITIONAL_POD_CIDRS;
-use wheelhouse_kinds::fleet::{Cluster, Role};
-use wheelhouse_tenant_types::{CloneSource, Cluster as PublicCluster, ClusterRequest, NetworkRequest, SettingValues};
+use wheelhouse_kinds::fleet::cluster::settings::table::{ADDITIONAL_POD_CIDRS, CLONE_TARGETS};
+use wheelhouse_kinds::fleet::{Cluster, Grant, Role};
+use wheelhouse_tenant_types::{CloneSource, Cluster as PublicCluster, ClusterRequest, NetworkRequest, SettingValues, parse};
 
 use super::{past_moment, require_archive, require_not_deleting, require_on_both};
 use crate::auth::Caller;
@@ -36,8 +36,7 @@ pub(in crate::clusters) async fn make(
         return Err(Problem::invalid("from.cluster", "must be the name of a cluster"));
     }
     let at = from.at.as_deref().map_or(Ok(Moment::Latest), |at| past_moment("from.at", at, app.clock.now()))?;
-    let source = find(caller, &from.cluster).await?;
-    require_on_both(caller, source.name(), &request.name)?;
+    let source = source(caller, &from.cluster, &request.name).await?;
     require_not_deleting(&source)?;
     let settings = cluster_settings::checked(app, caller, &request.name, settings)?;
     // `spec` checks the ranges against those of the source.
@@ -52,6 +51,18 @@ pub(in crate::clusters) async fn make(
     wheelhouse_meta::patch::merge_value(&mut fields, settings);
     clusters::expiry::add_to_new(app, caller, &mut fields, request.ttl_seconds).await?;
     clusters::submit(caller, &request.name, fields, idempotency).await
+}
+
+/// The caller needs a role on the source only if that does not list the clone's name in `cloneTargets`.
+async fn source(caller: &Caller, name: &str, target: &str) -> Result<Cluster, Problem> {
+    let lists_target = |source: &Cluster| Grant { role: Role::Admin, clusters: source.setting(&CLONE_TARGETS) }.covers(target);
+    if parse::cluster_name(name).is_ok()
+        && let Some(source) = caller.clusters().find(name).await.map_err(|error| Problem::from_client("cluster", name, &error))?.filter(lists_target)
+    {
+        return Ok(source);
+    }
+    let source = find(caller, name).await?;
+    require_on_both(caller, name, target).map(|()| source)
 }
 
 /// A clone has its source's data, so replacing its address list needs the owner of both.

@@ -18,8 +18,11 @@ fn settings_are_changed_by_name_and_carried() {
     assert_eq!(tenant.run(&["cluster", "settings", "shop", "deletionProtection="]).code, 2);
     assert_eq!(settings("shop"), examples(|_| false));
 
-    // A protected cluster cannot expire.
-    let is_set = |setting: &Setting| setting.name != "expiresAt";
+    for ineffective in ["fillVolumes=false", "maintenancePausedUntil=2020-01-01"] {
+        tenant.run(&["cluster", "settings", "shop", ineffective]).assert_refused(ineffective.split('=').next().expect("a name"));
+    }
+    // A protected cluster cannot expire, and the example of a pause passes.
+    let is_set = |setting: &Setting| !["expiresAt", "fillVolumes", "maintenancePausedUntil"].contains(&setting.name);
     for setting in Setting::all_public().filter(|setting| is_set(setting)) {
         tenant.run(&["cluster", "settings", "shop", &format!("{}={}", setting.name, setting.example)]).ok();
     }

@@ -40,8 +40,8 @@ fn run_recipe(service: &Service, key: &str) -> Ran {
 fn cluster_of_a_killed_job_is_announced_deleted_in_its_authors_name_and_can_be_undeleted() {
     let service = Service::start();
     let owner = service.tenant("first");
-    owner.run(&["cluster", "create", "golden", "--wait"]).ok();
-    let key = owner.run(&["api-key", "create", "--role=admin", "--cluster=pr-*,golden", "--max-cluster-ttl=8h", "-o", "json"]).json();
+    owner.run(&["cluster", "create", "golden", "--set", "cloneTargets=pr-*", "--wait"]).ok();
+    let key = owner.run(&["api-key", "create", "--role=admin", "--cluster=pr-*", "--max-cluster-ttl=8h", "-o", "json"]).json();
     assert_eq!(key["maxClusterTTLSeconds"], 8 * 3600);
     let job = owner.with_key(key["key"].as_str().unwrap());
 

@@ -278,6 +278,7 @@ impl TypedKind for ClusterKind {
         let mut verdict = validate::create(object);
         upgrade::validate(object, None, cx.now, &mut verdict);
         settings::validate(object, None, &mut verdict);
+        settings::effect::validate(object, None, cx.now, &mut verdict);
         unattended::validate(object, None, cx.now, &mut verdict);
         verdict
     }
@@ -290,6 +291,7 @@ impl TypedKind for ClusterKind {
         let mut verdict = validate::update(new, old);
         upgrade::validate(new, Some(old), cx.now, &mut verdict);
         settings::validate(new, Some(old), &mut verdict);
+        settings::effect::validate(new, Some(old), cx.now, &mut verdict);
         unattended::validate(new, Some(old), cx.now, &mut verdict);
         verdict
     }

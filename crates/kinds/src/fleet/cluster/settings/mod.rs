@@ -14,6 +14,7 @@
 
 mod definition;
 mod duration;
+pub(super) mod effect;
 mod ipv6;
 mod parameters;
 pub mod table;
@@ -60,6 +61,11 @@ impl ClusterSettings {
     /// The value as JSON, for code that treats all settings alike.
     pub fn get(&self, setting: &Setting) -> Value {
         self.0.get(setting.name).cloned().unwrap_or_else(|| setting.default_value())
+    }
+
+    /// The names that this build does not know: misspelt ones, or those of a newer build.
+    pub fn unknown(&self) -> impl Iterator<Item = &str> {
+        self.0.keys().map(String::as_str).filter(|name| Setting::named(name).is_none())
     }
 
     pub fn is_empty(&self) -> bool {

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use serde_json::{Map, Value};
+use wheelhouse_base::release::Release;
 
 use super::{AutoUpgrade, Ipv6Cidrs, PodEncryption, PortRange, Record, Scoring, Setting, Size, Window};
 use crate::fleet::Role;
@@ -42,6 +43,14 @@ super::definition::declare! {
         example: "agents,version",
         role: Some(Role::Admin),
     };
+
+    CLONE_TARGETS: Vec<String> = {
+        name: "cloneTargets",
+        description: "Patterns of cluster names. Their admins may clone this cluster, with its Secrets, and need no role on it.",
+        example: "pr-*",
+        role: Some(Role::Owner),
+        needs: Release::CURRENT,
+    } where |patterns| patterns.iter().try_for_each(|text| crate::fleet::role::pattern(text).map(drop));
 
     DELETION_PROTECTION: bool = {
         name: "deletionProtection",

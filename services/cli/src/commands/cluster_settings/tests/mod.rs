@@ -12,24 +12,28 @@ use serde_json::{Value, json};
 use wheelhouse_base::{Clock, SystemClock, rfc3339};
 use wheelhouse_kinds::fleet::Role;
 use wheelhouse_kinds::fleet::cluster::settings::Setting;
-use wheelhouse_kinds::fleet::cluster::settings::table::EXPIRES_AT;
+use wheelhouse_kinds::fleet::cluster::settings::table::{EXPIRES_AT, FILL_VOLUMES, MAINTENANCE_PAUSED_UNTIL};
 
 use self::fronts::{Front, POD_CIDR, Step, User};
 use self::service::{Service, key_with};
 
 const FRONTS: [Front; 6] = [Front::Cli, Front::Rest, Front::Console, Front::Terraform, Front::ServerSideApply, Front::MergePatch];
 
-/// An expiry must be near, which no fixed example is.
+/// An expiry must be near and a pause in the future, which no fixed example stays.
 fn example_of(setting: &Setting) -> &'static str {
     static TOMORROW: LazyLock<String> = LazyLock::new(|| rfc3339(SystemClock.now().plus(Duration::from_secs(86_400))));
-    if setting.name == EXPIRES_AT.setting.name { &TOMORROW } else { setting.example }
+    if [EXPIRES_AT.setting.name, MAINTENANCE_PAUSED_UNTIL.setting.name].contains(&setting.name) { &TOMORROW } else { setting.example }
+}
+
+fn is_for_any_cluster(setting: &&Setting) -> bool {
+    setting.name != FILL_VOLUMES.setting.name
 }
 
 #[tokio::test]
 async fn every_setting_is_given_at_creation_read_set_and_reset_through_every_front() {
     let service = Service::start().await;
     let mut failed = Vec::new();
-    for setting in Setting::all_public() {
+    for setting in Setting::all_public().filter(is_for_any_cluster) {
         for front in FRONTS {
             let what = format!("{} through {front:?}", setting.name);
             eprintln!("{what}");
@@ -85,7 +89,7 @@ async fn assert_works(service: &Service, setting: &'static Setting, front: Front
 #[tokio::test]
 async fn manifest_keeps_its_spelling_of_a_setting() {
     let service = Service::start().await;
-    for setting in Setting::all_annotated() {
+    for setting in Setting::all_annotated().filter(is_for_any_cluster) {
         let key = key_with(&service.sign_up().await, Role::Owner).await;
         let user = User { service: &service, front: Front::Rest, key, cluster: "shop".into(), setting, terraform_state: Default::default() };
         let example = setting.parse(example_of(setting)).unwrap();
@@ -133,7 +137,10 @@ async fn clone_inherits_the_cloned_settings_and_takes_those_that_it_is_given() {
     let shop = || json!({"cluster": "shop"});
     // A protected cluster cannot expire.
     let all = || values(|setting| setting.name != EXPIRES_AT.setting.name);
-    assert_eq!(create("shop", Value::Null, all()).await.unwrap(), all());
+    let refused = create("shop", Value::Null, all()).await.unwrap_err();
+    assert!(refused.to_string().contains("counts only when a clone is created"), "{refused}");
+    let own = || values(|setting| setting.name != EXPIRES_AT.setting.name && is_for_any_cluster(&setting));
+    assert_eq!(create("shop", Value::Null, own()).await.unwrap(), own());
     assert_eq!(create("plain", shop(), Value::Null).await.unwrap(), values(|setting| setting.is_cloned));
     assert_eq!(create("given", shop(), values(|setting| setting.is_permanent)).await.unwrap(), values(|setting| setting.is_permanent));
     assert_eq!(create("all", shop(), all()).await.unwrap(), all());

@@ -14,6 +14,7 @@ use wheelhouse_access::token::{Issuer, SigningKey};
 use wheelhouse_apiserver::{ApiServer, Config, Credentials, InProcess, Security, Shared, bootstrap};
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_client::{Client, HttpsTransport, Identity, PatchKind, ResponseBody, Target, TlsOptions, Transport, TransportError, empty_body};
+use wheelhouse_kinds::fleet::level::ServiceLevel;
 use wheelhouse_kinds::fleet::{Role, system_registry};
 use wheelhouse_objects::resource::Catalogue;
 use wheelhouse_pki::{AltName, Authority, EcKey, Leaf, SERVING_LIFE, SealingKey, Subject, Usage, Validity};
@@ -75,7 +76,7 @@ async fn system_control_plane(audit_log: watch::Sender<Vec<Value>>) -> Client {
     let server = ApiServer::new(Config::default(), store, Shared::new(Catalogue::new(system_registry())), security);
     bootstrap::run(&server).await.unwrap();
     let client = Client::new(Arc::new(System { server: InProcess(server), audit_log })).identity(Identity::loopback());
-    for wanted in wheelhouse_fleet::bootstrap::system_cluster() {
+    for wanted in wheelhouse_fleet::bootstrap::system_cluster().into_iter().chain([wheelhouse_fleet::bootstrap::level(ServiceLevel::NEWEST)]) {
         let (group, version, plural) = wanted.resource;
         client.api(group, version, plural, wanted.namespace).create::<Value>(&wanted.object).await.unwrap();
     }
