@@ -9,17 +9,19 @@ use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use serde_json::{Value, json};
 use wheelhouse_client::ClientError;
-use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, MAX_CREDENTIAL_DAYS, MAX_REVOKED, member_name};
-use wheelhouse_kinds::fleet::annotations::MAX_CLUSTER_TTL;
+use wheelhouse_kinds::fleet::account_settings::ended::key_source;
+use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, MAX_CREDENTIAL_DAYS, MAX_REVOKED};
+use wheelhouse_kinds::fleet::annotations::{CREATED_BY, MAX_CLUSTER_TTL};
 use wheelhouse_kinds::fleet::api_key::{ApiKeySpec, KUBERNETES_SCOPE, ROLE_SCOPE, SCOPE_LABEL};
 use wheelhouse_kinds::fleet::{ApiKey, Grant, Object, Role, tenant_namespace};
 use wheelhouse_kinds::time::{api_time, timestamp};
 use wheelhouse_tenant_types::parse::ROLE_KEY_PREFIX;
-use wheelhouse_tenant_types::{ApiKey as PublicKey, ApiKeyRequest, Items, NewApiKey, Scope, UserQuery};
+use wheelhouse_tenant_types::{ApiKey as PublicKey, ApiKeyRequest, Items, NewApiKey, Revocation, Scope, UserQuery};
 
 use crate::accounts::account_settings;
-use crate::accounts::stored_keys::{delete, of_user, public};
+use crate::accounts::stored_keys::{delete, public};
 use crate::auth::{Caller, NewKey, lineage, settings_of};
+use crate::credentials::revocation::{self, Subject};
 use crate::draw::Draw;
 use crate::idempotency::Idempotency;
 use crate::pages::{Page, Sent, page};
@@ -77,10 +79,10 @@ pub async fn make(app: &App, caller: &Caller, request: &ApiKeyRequest, draw: &mu
     let max_cluster_ttl = asked.or(time_to_live::maximum(caller)).map(|ttl| ttl.as_secs());
     let (settings, now) = (settings_of(app, caller.id()).await?.spec, app.clock.now());
     let (grant, lifetime) = plan(request, &settings, caller.life_left(now))?;
-    // A repeated request may draw a key that was just revoked, which the fleet would delete again.
+    // A repeated request may draw a key that was revoked.
     let key = loop {
         let key = if grant.is_some() { NewKey::with_role(caller.id(), draw) } else { NewKey::scoped(caller.id(), request.scope, draw) };
-        if !settings.is_revoked(&key.id) {
+        if !settings.is_revoked(&key.id) && !settings.has_ended(&key_source(&key.id)) {
             break key;
         }
     };
@@ -89,7 +91,7 @@ pub async fn make(app: &App, caller: &Caller, request: &ApiKeyRequest, draw: &mu
     wanted.spec.clusters = grant.map(|grant| grant.clusters).unwrap_or_default();
     wanted.spec.expires_at = lifetime.map(|lifetime| api_time(now.plus(lifetime)));
     wanted.spec.created_by = caller.user().to_owned();
-    lineage::record(&mut wanted.metadata, caller);
+    CREATED_BY.set(&mut wanted.metadata, &lineage::of_new(caller, &settings));
     MAX_CLUSTER_TTL.set(&mut wanted.metadata, max_cluster_ttl.as_ref());
     let problem = |error: ClientError| Problem::from_client(WHAT, &key.id, &error);
     let stored: ApiKey = match caller.api_keys().create(&wanted).await {
@@ -118,40 +120,24 @@ pub async fn all(caller: &Caller, query: &Page) -> Result<Items<PublicKey>, Prob
     Ok(page(&list, |item| serde_json::from_value(item.clone()).ok().map(|key| public(&key))))
 }
 
-/// Revokes a key, unless it is the last way in for an owner.
-pub async fn remove(app: &App, caller: &Caller, id: &str) -> Result<(), Problem> {
-    let key: ApiKey = caller.api_keys().get(id).await.map_err(|error| Problem::from_client(WHAT, id, &error))?;
-    revoke_all(app, caller, &[key]).await
-}
-
-/// Revokes the caller's own key.
+/// Revokes the caller's own key. A login that logs out ends nothing that it has created.
 pub async fn end(app: &App, caller: &Caller) -> Result<(), Problem> {
-    if caller.stored_key().is_login() && settings_of(app, caller.id()).await?.spec.revoked.len() >= MAX_REVOKED_FOR_LOGOUT {
-        return delete(caller, &caller.key().id).await;
+    let id = &caller.key().id;
+    if !caller.stored_key().is_login() {
+        return revocation::revoke(app, caller, Subject::Key(id), &Revocation::default()).await.map(drop);
     }
-    match remove(app, caller, &caller.key().id).await {
-        // A login ends even if the account may not write its settings now.
-        Err(problem) if problem.status == StatusCode::TOO_MANY_REQUESTS && caller.stored_key().is_login() => delete(caller, &caller.key().id).await,
-        removed => removed,
-    }
-}
-
-/// The fleet deletes the keys that an interrupted request leaves.
-pub(crate) async fn revoke_all(app: &App, caller: &Caller, keys: &[ApiKey]) -> Result<(), Problem> {
     let revoke = |settings: &mut AccountSettingsSpec| {
-        keys.iter().for_each(|key| settings.revoke(key.name(), app.clock.now()));
+        if settings.revoked.len() < MAX_REVOKED_FOR_LOGOUT {
+            settings.revoke(id, app.clock.now());
+        }
         Ok(())
     };
-    account_settings::update(app, caller, revoke).await?;
-    record::difference("keys", &keys.iter().map(|key| key.name()).collect::<Vec<_>>(), &Value::Null);
-    let is_logout = matches!(keys, [key] if key.is_login() && key.name() == caller.key().id);
-    if !is_logout {
-        record::access_changed();
+    match account_settings::update(app, caller, revoke).await {
+        // A login ends even if the account may not write its settings now.
+        Err(problem) if problem.status != StatusCode::TOO_MANY_REQUESTS => return Err(problem),
+        _ => record::difference("keys", &[id], &Value::Null),
     }
-    for key in keys {
-        delete(caller, key.name()).await?;
-    }
-    Ok(())
+    delete(caller, id).await
 }
 
 /// What an `Idempotency-Key` is scoped to. Keys with different rights must never share a secret: a revoked viewer would know an owner's.
@@ -178,19 +164,13 @@ pub async fn list(caller: Caller, Query(query): Query<Page>) -> Result<Json<Item
 }
 
 pub async fn revoke(State(app): State<App>, caller: Caller, Path(id): Path<String>) -> Result<StatusCode, Problem> {
-    remove(&app, &caller, &id).await?;
+    revocation::revoke(&app, &caller, Subject::Key(&id), &Revocation::default()).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// `DELETE /v1/api-keys?user=`. A user without logins is a 404, so that a misspelt name does not look like a success.
+/// `DELETE /v1/api-keys?user=`
 pub async fn revoke_logins(State(app): State<App>, caller: Caller, Query(query): Query<UserQuery>) -> Result<StatusCode, Problem> {
-    // An empty name would select all keys that are not logins.
-    let user = member_name(&query.user).map_err(|message| Problem::invalid("user", message))?;
-    let keys = of_user(&caller.api_keys(), user).await?;
-    if keys.is_empty() {
-        return Err(Problem::not_found("login of user", user));
-    }
-    revoke_all(&app, &caller, &keys).await?;
+    revocation::revoke(&app, &caller, Subject::Logins(&query.user), &Revocation::default()).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

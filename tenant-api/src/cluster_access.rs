@@ -152,7 +152,6 @@ pub(crate) fn seal_token(caller: &Caller, cluster: &Cluster, bundle: &ClusterBun
         expires: key.expires_at().map_or(life_ends, |at| at.min(life_ends)),
         key_expires: key.expires_at(),
     };
-    let creators = if key.is_login() { Vec::new() } else { lineage::of_key(key) };
-    let sealed = TokenKey::of(bundle).seal(&token, &creators).map_err(|_| Problem::internal("failed to encrypt the cluster token"))?;
+    let sealed = TokenKey::of(bundle).seal(&token, &lineage::behind(key)).map_err(|_| Problem::internal("failed to encrypt the cluster token"))?;
     Ok((sealed, token.expires))
 }

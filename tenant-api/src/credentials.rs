@@ -1,6 +1,7 @@
 //! Credentials of a tenant's cluster that are Secrets there, of one type and with one prefix each: listed and revoked the same way.
 //!
 //! A credential is alive while its Secret exists in the cluster, so revoking is deleting, and it holds on every replica at once.
+//! The account records that too, because a recovery or a repeated request could bring the Secret back.
 
 pub(crate) mod cluster_tokens;
 pub(crate) mod issued;
@@ -8,6 +9,7 @@ pub(crate) mod issued_page;
 mod ledger;
 pub mod logins;
 pub mod oauth;
+pub(crate) mod revocation;
 
 use std::time::Duration;
 
@@ -18,17 +20,21 @@ use wheelhouse_base::Timestamp;
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_kinds::core::secret::bootstrap_token;
 use wheelhouse_kinds::core::secret::reconcile::EXPIRED_KUBECONFIG_RETENTION;
+use wheelhouse_kinds::fleet::Cluster;
+use wheelhouse_kinds::fleet::account_settings::AccountSettingsSpec;
+use wheelhouse_kinds::fleet::account_settings::ended::{Ended, secret_source};
 use wheelhouse_kinds::plan::DeleteOptions;
 use wheelhouse_kinds::time::{api_time, timestamp};
 use wheelhouse_tenant_types::{Credential as PublicCredential, CredentialRequest, Items};
 
+use crate::accounts::account_settings;
 use crate::auth::Caller;
-use crate::cluster_access::open;
-use crate::draw::Draw;
-use crate::idempotency;
+use crate::cluster_access::{bundle, client_as, open};
+use crate::draw::{Draw, KEY_REPEATABLE};
 use crate::pages::{Page, page};
 use crate::problem::Problem;
 use crate::state::App;
+use crate::{clusters, idempotency};
 
 /// The namespace of all of them.
 pub const KUBE_SYSTEM: &str = "kube-system";
@@ -73,6 +79,12 @@ impl Credentials {
         format!("{}{id}", self.prefix)
     }
 
+    /// A repeated `Idempotency-Key` draws the same credential again.
+    pub fn refuse_revoked(&self, settings: &AccountSettingsSpec, cluster: &Cluster, id: &str) -> Result<(), Problem> {
+        let is_revoked = settings.has_ended(&secret_source(&cluster.cluster_id(), &self.secret_name(id)));
+        if is_revoked { Err(Problem::conflict(format!("the {} of this Idempotency-Key was revoked; use another key", self.what))) } else { Ok(()) }
+    }
+
     /// Keeps a new one, or finds the one that the same form made a moment ago.
     pub async fn create(&self, tenant_cluster: &Client, id: &str, secret: &Value, draw: &Draw, now: Timestamp) -> Result<Value, Problem> {
         let secrets = tenant_cluster.api("", "v1", "secrets", KUBE_SYSTEM);
@@ -100,10 +112,21 @@ impl Credentials {
     }
 
     pub async fn remove(&self, app: &App, caller: &Caller, cluster: &str, id: &str) -> Result<(), Problem> {
-        let tenant_cluster = open(app, caller, cluster).await?;
-        let secrets = tenant_cluster.api("", "v1", "secrets", KUBE_SYSTEM);
-        let deleted = secrets.delete(&self.secret_name(id), &DeleteOptions::default()).await;
-        deleted.map_err(|error| Problem::from_client(self.what, id, &error))?;
+        let cluster = clusters::find(caller, cluster).await?;
+        let tenant_cluster = client_as(app, caller, &cluster, &bundle(app, &cluster).await?)?;
+        let (secrets, name) = (tenant_cluster.api("", "v1", "secrets", KUBE_SYSTEM), self.secret_name(id));
+        let problem = |error| Problem::from_client(self.what, id, &error);
+        let expires = wheelhouse_meta::time::parse(&secret_text(&secrets.get(&name).await.map_err(problem)?, self.expiry));
+        let until = expires.map(|at| at.max(app.clock.now()).plus(KEY_REPEATABLE));
+        let end = |settings: &mut AccountSettingsSpec| {
+            settings.end(Ended { until, ..Ended::of(secret_source(&cluster.cluster_id(), &name)) }, app.clock.now());
+            Ok(())
+        };
+        account_settings::update(app, caller, end).await?;
+        match secrets.delete(&name, &DeleteOptions::default()).await {
+            Err(error) if !error.is_not_found() => return Err(problem(error)),
+            _ => {}
+        }
         if self.secret_type == KUBECONFIGS.secret_type {
             crate::record::access_changed();
         }

@@ -16,7 +16,7 @@ use crate::problem::Problem;
 const REPEATABLE: Duration = Duration::from_secs(120);
 
 /// The same for a request with an `Idempotency-Key`: a client that was interrupted may come back on the same day.
-const KEY_REPEATABLE: Duration = Duration::from_secs(24 * 3600);
+pub const KEY_REPEATABLE: Duration = Duration::from_secs(24 * 3600);
 
 /// The same for a sign-up, which is not authenticated: only long enough to retry after a timeout.
 const SIGN_UP_REPEATABLE: Duration = Duration::from_secs(600);

@@ -7,6 +7,7 @@ use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use serde_json::json;
+use wheelhouse_kinds::fleet::annotations::CREATED_BY;
 use wheelhouse_pki::Subject;
 use wheelhouse_pki::{Credential, Kubeconfig};
 use wheelhouse_tenant_types::{Credential as PublicCredential, CredentialRequest, ISSUED_BY_GROUP, Items, NewKubeconfig};
@@ -41,7 +42,8 @@ pub async fn make(app: &App, caller: &Caller, name: &str, request: &CredentialRe
         "metadata": {"name": KUBECONFIGS.secret_name(&id), "namespace": KUBE_SYSTEM},
         "stringData": {"user": user, "expires": expires, "description": request.description},
     });
-    lineage::record(&mut secret, caller);
+    CREATED_BY.set(&mut secret, &lineage::of_new(caller, &settings));
+    KUBECONFIGS.refuse_revoked(&settings, &cluster, &id)?;
     // Lets a rotation list the kubeconfigs of the old CA.
     if bundle.revision() > 0 {
         secret["stringData"]["ca"] = bundle.authority().map_err(|_| Problem::internal("failed to parse the cluster's CA"))?.hash().into();

@@ -9,6 +9,7 @@ use axum::http::{HeaderMap, StatusCode};
 use serde_json::Value;
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_kinds::core::secret::bootstrap_token::BootstrapToken;
+use wheelhouse_kinds::fleet::annotations::CREATED_BY;
 use wheelhouse_kinds::fleet::node_group::NODE_LABEL;
 use wheelhouse_kinds::plan::DeleteOptions;
 use wheelhouse_tenant_types::{Credential as PublicCredential, CredentialRequest, Items, NewNodeToken, NodeTokenRequest};
@@ -42,12 +43,14 @@ pub async fn make(app: &App, caller: &Caller, name: &str, request: &CredentialRe
     let ttl = TTL.of(request)?;
     let cluster = clusters::find(caller, name).await?;
     // Shortened and not refused, because scripts ask for 30 days under any limit.
-    let ttl = settings_of(app, caller.id()).await?.spec.max_credential_lifetime().map_or(ttl, |most| most.min(ttl));
+    let settings = settings_of(app, caller.id()).await?.spec;
+    let ttl = settings.max_credential_lifetime().map_or(ttl, |most| most.min(ttl));
     let bundle = bundle(app, &cluster).await?;
     let (made, now) = (BootstrapToken::generate(|length| draw.bytes(length)), app.clock.now());
     let expires = time_text(now.plus(caller.life_left(now).map_or(ttl, |left| left.min(ttl))));
     let mut object = made.secret(&expires, &request.description);
-    lineage::record(&mut object, caller);
+    CREATED_BY.set(&mut object, &lineage::of_new(caller, &settings));
+    NODE_TOKENS.refuse_revoked(&settings, &cluster, &made.id)?;
     let tenant_cluster = client_as(app, caller, &cluster, &bundle)?;
     let stored = NODE_TOKENS.create(&tenant_cluster, &made.id, &object, draw, now).await?;
     crate::record::created(&made.id);

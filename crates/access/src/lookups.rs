@@ -20,6 +20,11 @@ pub trait Lookups {
         self.get(group, resource, namespace, name)
     }
 
+    /// Like [`Lookups::list`], for the cluster-scoped objects that every write reads. They need not be decoded each time.
+    fn list_shared(&self, group: &str, resource: &str) -> Vec<std::sync::Arc<Value>> {
+        self.list(group, resource, "").into_iter().map(std::sync::Arc::new).collect()
+    }
+
     /// Like [`Lookups::list`], for a caller that reads only `fields`.
     fn list_fields(&self, group: &str, resource: &str, namespace: &str, fields: &[&str]) -> Vec<Value> {
         let _ = fields;

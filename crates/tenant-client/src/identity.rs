@@ -5,7 +5,7 @@ use serde_json::json;
 use wheelhouse_tenant_types::url::{form, with_query};
 use wheelhouse_tenant_types::{
     Cluster, ClusterToken, Connection, Identity, IdentityProvider, IdentityProviderRequest, IssuedCredentials, Member, MemberRequest, ProviderTest,
-    ProviderTestRequest, ProviderWarnings, Settings, SettingsPatch, UserQuery, oauth,
+    ProviderTestRequest, ProviderWarnings, Revocation, Settings, SettingsPatch, UserQuery, oauth,
 };
 
 use crate::routes::{API_KEYS, All, One, of_cluster};
@@ -56,9 +56,14 @@ impl Api {
         self.create(&with_query("/v1/credentials/revoke", &[("user", user.to_owned())]), &json!({})).await
     }
 
-    /// Revokes all logins of a user.
-    pub async fn revoke_logins(&self, user: &str) -> Result<(), ApiError> {
-        self.delete(&with_query(API_KEYS, &UserQuery { user: user.to_owned() }.pairs())).await
+    /// Revokes all logins of a user, and what `options` say.
+    pub async fn revoke_logins(&self, user: &str, options: &Revocation) -> One<IssuedCredentials> {
+        self.create(&with_query(&format!("{API_KEYS}/revoke"), &UserQuery { user: user.to_owned() }.pairs()), options).await
+    }
+
+    /// Revokes a key, and what `options` say.
+    pub async fn revoke_api_key_with(&self, id: &str, options: &Revocation) -> One<IssuedCredentials> {
+        self.create(&(item(API_KEYS, "API key", id)? + "/revoke"), options).await
     }
 }
 
@@ -80,8 +85,9 @@ impl Api {
         self.read_all(MEMBERS).await
     }
 
-    pub async fn remove_member(&self, id: &str) -> Result<(), ApiError> {
-        self.delete(&item(MEMBERS, "member", id)?).await
+    /// Returns the credentials that have ended with the member.
+    pub async fn remove_member(&self, id: &str, options: &Revocation) -> One<IssuedCredentials> {
+        self.create(&(item(MEMBERS, "member", id)? + "/remove"), options).await
     }
 
     pub async fn create_identity_provider(&self, request: &IdentityProviderRequest) -> One<IdentityProvider> {

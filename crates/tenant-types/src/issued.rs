@@ -11,6 +11,27 @@ pub struct CreatorQuery {
     pub user: Option<String>,
 }
 
+/// What happens to the credentials that a revoked key or a removed member has created. By default they end.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, rename_all = "camelCase", deny_unknown_fields)]
+pub struct Revocation {
+    /// What happens to the API keys among them. A key or a login that has created any is revoked only with this or `keepCredentials`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub keys: Option<KeyChoice>,
+    /// Keeps kubeconfigs, tokens and certificates valid, and API keys unless `keys` says otherwise.
+    pub keep_credentials: bool,
+}
+
+/// What happens to API keys that another key has created.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum KeyChoice {
+    /// They stay, with all that they have created.
+    Keep,
+    /// They end, with all that they have created.
+    Revoke,
+}
+
 /// A user's logins, the credentials that they created, and those that these created in turn.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
@@ -48,6 +69,20 @@ pub struct IssuedCredential {
     pub expires_at: String,
     /// What the credential is for, or why it is kept.
     pub description: String,
+    /// Its creator's key is gone, or its creator has no role any more.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub outlives_creator: bool,
+}
+
+impl IssuedCredentials {
+    /// Adds the results of another search.
+    pub fn extend(&mut self, other: Self) {
+        self.items.extend(other.items);
+        self.revoked.extend(other.revoked);
+        self.kept.extend(other.kept);
+        self.unattributed.extend(other.unattributed);
+        self.failures.extend(other.failures);
+    }
 }
 
 impl std::fmt::Display for IssuedCredential {

@@ -69,7 +69,7 @@ pub use identity_provider::{
     IdentityProvider, IdentityProviderRequest, Preset, ProviderLogin, ProviderLoginRequest, ProviderTest, ProviderTestRequest, ProviderWarnings,
 };
 pub use import::{Import, ImportAttempt, ImportBatch, ImportKeys, ImportRecord, ImportReport, ImportRequest, ImportStart};
-pub use issued::{CreatorQuery, IssuedCredential, IssuedCredentials};
+pub use issued::{CreatorQuery, IssuedCredential, IssuedCredentials, KeyChoice, Revocation};
 pub use join_script::JoinScript;
 pub use list::Items;
 pub use maintenance::{Maintenance, MaintenanceRun, MaintenanceTask, TaskName, TaskState};

@@ -32,7 +32,7 @@ impl MemberRequest {
     /// The member as it is stored. It is not validated.
     pub fn into_member(self) -> account_settings::Member {
         let grant = fleet::Grant { role: self.role, clusters: self.clusters.unwrap_or_else(|| vec![EVERY_CLUSTER.to_owned()]) };
-        account_settings::Member { user: self.user.unwrap_or_default(), group: self.group.unwrap_or_default(), grant }
+        account_settings::Member { user: self.user.unwrap_or_default(), group: self.group.unwrap_or_default(), grant, added_after: None }
     }
 }
 

@@ -308,6 +308,11 @@ impl ApiServer {
         self.security.ledger.get_or_init(|| ledger);
     }
 
+    /// Whether the credential with this entry in the ledger is revoked.
+    pub fn has_ended(&self, entry: &[u8]) -> bool {
+        self.security.has_ended(&self.store().snapshot(), entry)
+    }
+
     /// Sets the source of the cluster's past states, once.
     pub fn set_past(&self, past: Arc<dyn Past>) {
         self.host.past.get_or_init(|| past);

@@ -14,6 +14,7 @@ use bytes::Bytes;
 use serde_json::Value;
 use wheelhouse_apiserver::security::ledger;
 use wheelhouse_kinds::backup::{self, Backup, Meaning};
+use wheelhouse_kinds::core::secret::account_token;
 use wheelhouse_kinds::fleet::node_group::FIELD_MANAGER;
 use wheelhouse_maintenance::backup::rewinds;
 use wheelhouse_mvcc::{KeyValue, Snapshot};
@@ -35,7 +36,7 @@ pub type Records = BTreeMap<Bytes, Record>;
 /// The result of a restore in place.
 pub struct InPlace {
     pub records: Records,
-    /// What the tenant must know about the data of its claims.
+    /// What the tenant must know about the data of its claims, and about replaced tokens.
     pub warnings: Vec<String>,
 }
 
@@ -64,8 +65,28 @@ pub fn in_place(past: &Snapshot, present: &Snapshot) -> InPlace {
             records.insert(record.key.clone(), Record::of(record));
         }
     }
-    let warnings = volumes::reconcile(&mut records, past);
+    let mut warnings = volumes::reconcile(&mut records, past);
+    warnings.extend(replace_withdrawn_tokens(&mut records, present));
     InPlace { records, warnings }
+}
+
+/// Deleting a token Secret revokes its token, so the Secret returns with another. Returns a warning that names some.
+fn replace_withdrawn_tokens(records: &mut Records, present: &Snapshot) -> Option<String> {
+    const NAMED: usize = 10;
+    let prefix = Bytes::from(format!("{ROOT}core/secrets/"));
+    let mut names = Vec::new();
+    for (key, record) in records.range_mut(prefix.clone()..).take_while(|(key, _)| key.starts_with(&prefix)) {
+        if ledger::may_grant_access("secrets", &record.value)
+            && account_token::withdrawal_key(&record.object()).is_some_and(|mark| present.get(mark.as_bytes()).is_some())
+        {
+            let live = present.get(key).map(|live| Record::of(live).object()).unwrap_or_default();
+            record.edit(|secret| account_token::replace_token(secret, &live));
+            names.push(String::from_utf8_lossy(&key[prefix.len()..]).into_owned());
+        }
+    }
+    let more = names.len().checked_sub(NAMED + 1).map(|more| format!(" and {} more", more + 1)).unwrap_or_default();
+    names.truncate(NAMED);
+    (!names.is_empty()).then(|| format!("these token Secrets have a new token, because their old one was deleted: {}{more}", names.join(", ")))
 }
 
 /// Without the original's machines, disks and credentials. The clone's leader publishes its own identity.

@@ -646,7 +646,7 @@ pub enum ApiKey {
     /// List API keys and logins.
     #[command(visible_alias = "ls")]
     List,
-    /// Revoke an API key, or a user's logins. The account must keep an owner.
+    /// Revoke an API key, or a user's logins, with the kubeconfigs and tokens that they created. The account must keep an owner.
     Revoke {
         /// ID of the key, from `api-key list`.
         #[arg(required_unless_present = "user")]
@@ -654,6 +654,12 @@ pub enum ApiKey {
         /// Revoke all logins of this user instead, such as acme:ada@example.com
         #[arg(long, value_name = "NAME", conflicts_with = "id")]
         user: Option<String>,
+        /// What becomes of the API keys that it created. Required if there are any.
+        #[arg(long, value_name = "CHOICE", value_parser = ["keep", "revoke"])]
+        keys: Option<String>,
+        /// Keep its kubeconfigs, tokens and keys valid. `member credentials` marks them.
+        #[arg(long)]
+        keep_credentials: bool,
     },
 }
 

@@ -3,10 +3,13 @@
 //! Access does not depend on them: the tenant API refuses such keys by itself. It writes `revoked` before it deletes a key, so a revocation that
 //! was interrupted is finished here, and an entry stays until its key is gone.
 //!
+//! A key that expires is recorded like a revoked one, so that the tokens and certificates that it has created in clusters end with it.
+//!
 //! Memory: none.
 
 use serde_json::json;
 use wheelhouse_base::Timestamp;
+use wheelhouse_kinds::fleet::account_settings::ended::{Ended, key_source};
 use wheelhouse_kinds::fleet::account_settings::{NAME, Revoked};
 use wheelhouse_kinds::fleet::{AccountSettings, ApiKey};
 use wheelhouse_kinds::plan::{Operation, Plan};
@@ -42,11 +45,29 @@ impl Reconciler for KeyReconciler {
     fn reconcile(&self, key: &Key, view: &View, cx: &Context<'_>, (): &mut ()) -> Plan {
         let Some(api_key) = view.get::<ApiKey>(&key.namespace, &key.name).filter(|api_key| !api_key.is_deleting()) else { return Plan::default() };
         let is_revoked = view.get::<AccountSettings>(&key.namespace, NAME).is_some_and(|settings| settings.spec.is_revoked(&key.name));
-        if is_revoked || api_key.is_expired(cx.now) {
-            return Plan { operations: vec![Operation::delete::<ApiKey>(&api_key.metadata)], ..Plan::default() };
-        }
-        Plan { requeue_at: api_key.expires_at(), ..Plan::default() }
+        let expired = api_key.expires_at().filter(|at| *at <= cx.now);
+        let operation = match expired {
+            Some(at) if !is_revoked && !api_key.is_login() => record_expiry(view, &api_key, at),
+            None if !is_revoked => return Plan { requeue_at: api_key.expires_at(), ..Plan::default() },
+            _ => Operation::delete::<ApiKey>(&api_key.metadata),
+        };
+        Plan { operations: vec![operation], ..Plan::default() }
     }
+}
+
+/// The keys that it has created keep their own expiry.
+fn record_expiry(view: &View, key: &ApiKey, at: Timestamp) -> Operation {
+    let (namespace, source) = (key.namespace(), key_source(key.name()));
+    let created = view.list::<ApiKey>(Some(namespace)).filter(|other| other.creators().contains(&source));
+    let except = created.map(|other| key_source(other.name())).collect();
+    let stored = view.get::<AccountSettings>(namespace, NAME);
+    let mut settings = stored.as_deref().cloned().unwrap_or_else(|| AccountSettings::empty(&key.spec.tenant));
+    settings.spec.revoke(key.name(), at);
+    settings.spec.end(Ended { except, ..Ended::of(source) }, at);
+    if stored.is_none() {
+        return Operation::Create { resource: ACCOUNT_SETTINGS, namespace: namespace.to_owned(), object: json!(settings) };
+    }
+    Operation::patch::<AccountSettings>(&settings.metadata, json!({"spec": {"revoked": settings.spec.revoked, "ended": settings.spec.ended}}))
 }
 
 fn revoked_keys(view: &View, change: &ObjectChange) -> Vec<Key> {
@@ -151,10 +172,23 @@ mod tests {
     #[test]
     fn key_is_deleted_when_it_expires_and_a_lasting_one_needs_no_timer() {
         let (mut view, _) = account(&[]);
-        put(&mut view, API_KEYS, of("login"), &json!({"expiresAt": api_time(Timestamp::from_secs(100))}));
+        put(&mut view, API_KEYS, of("login"), &json!({"user": "acme:ann", "expiresAt": api_time(Timestamp::from_secs(100))}));
         assert_eq!(outcome(&KeyReconciler, &view, &of("login"), 99), json!(["nothing", 100]));
         assert_eq!(outcome(&KeyReconciler, &view, &of("login"), 100), json!(["delete", null]));
         assert_eq!(outcome(&KeyReconciler, &view, &of("stays"), 100), json!(["nothing", null]));
+    }
+
+    #[test]
+    fn expiry_of_a_key_is_recorded_before_its_deletion_and_spares_the_keys_that_it_made() {
+        let (mut view, _) = account(&[]);
+        put(&mut view, API_KEYS, of("ci"), &json!({"expiresAt": api_time(Timestamp::from_secs(100))}));
+        put(&mut view, API_KEYS, of("next"), &json!({"createdBy": "key:ci"}));
+        let cx = Context { now: Timestamp::from_secs(100), failure: None, effects: &BTreeMap::new() };
+        let plan = KeyReconciler.reconcile(&of("ci"), &view, &cx, &mut ());
+        let [Operation::Patch { patch, .. }] = &plan.operations[..] else { panic!("{plan:?}") };
+        assert_eq!(patch["spec"]["ended"], json!([{"source": "key:ci", "at": 100_000_000, "except": ["key:next"]}]));
+        put(&mut view, ACCOUNT_SETTINGS, of(NAME), &patch["spec"]);
+        assert_eq!(outcome(&KeyReconciler, &view, &of("ci"), 100), json!(["delete", null]));
     }
 
     #[test]

@@ -190,7 +190,7 @@ async fn begin(mut stream: TcpStream, serving: &Serving, base_domain: &str) -> i
     revocation::watch(&closer, certificates.first().map(Vec::as_slice), store, &served.tasks);
     if service == Service::Etcd {
         let may_read = match certificates.first() {
-            Some(certificate) => served.etcd.may_read(certificate).await,
+            Some(certificate) => served.etcd.may_read(&served.server, certificate).await,
             None => false,
         };
         if !may_read {

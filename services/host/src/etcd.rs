@@ -81,16 +81,16 @@ impl EtcdAccess {
 
     /// Whether a certificate of the cluster's authority is an administrator's and still counts. Nodes and users have certificates too, and no
     /// authorizer stands between this API and everything that is stored. Asked once per connection, so the leader may be asked too.
-    pub async fn may_read(&self, certificate: &[u8]) -> bool {
+    pub async fn may_read(&self, server: &ApiServer, certificate: &[u8]) -> bool {
         let Ok(info) = CertificateInfo::parse(certificate) else { return false };
         let groups = &info.subject.organizations;
         if !groups.iter().any(|group| group == CLUSTER_ADMINS_GROUP || group == OPERATORS_GROUP) {
             return false;
         }
-        let entry = ledger::key_of_certificate(&info);
-        let alive = |snapshot: wheelhouse_mvcc::Snapshot| {
-            !ledger::is_revoked(&snapshot, &entry) && credential::is_alive(&info.subject.common_name, &SnapshotLookups(snapshot))
-        };
+        let user = &info.subject.common_name;
+        let entries = [Some(ledger::key_of_certificate(&info)), ledger::key_of_kubeconfig(user)];
+        let alive =
+            |snapshot| credential::is_alive(user, &SnapshotLookups(snapshot)) && !entries.iter().flatten().any(|entry| server.has_ended(entry));
         self.store.barrier().await.is_ok_and(alive)
     }
 }

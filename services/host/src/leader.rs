@@ -121,8 +121,11 @@ impl LeaderContext {
         }
         let refreshing = async {
             if refresh {
-                let jitter = RandomState::new().hash_one(&self.replica.id.cluster) % REFRESH_DELAY_MILLIS.1;
-                tokio::time::sleep(Duration::from_millis(REFRESH_DELAY_MILLIS.0 + jitter)).await;
+                // The system cluster is only one, and after an upgrade the tenant API needs its new objects.
+                if !self.is_system() {
+                    let jitter = RandomState::new().hash_one(&self.replica.id.cluster) % REFRESH_DELAY_MILLIS.1;
+                    tokio::time::sleep(Duration::from_millis(REFRESH_DELAY_MILLIS.0 + jitter)).await;
+                }
                 self.first_objects().await;
             }
             loop {
@@ -161,6 +164,7 @@ impl LeaderContext {
         tokio::select! {
             () = refreshing => {}
             () = controlling => {}
+            Some(()) = futures::future::OptionFuture::from(self.replica.ledger.as_ref().map(|ledger| Box::pin(ledger.follow()))) => {}
             () = crate::pod_encryption::lower_when_confirmed(|| self.client(), &self.host.system, &self.replica) => {}
             () = wheelhouse_fleet::agent_upgrade::run(|| self.client(), self.replica.settings.subscribe()) => {}
         }

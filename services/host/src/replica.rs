@@ -56,6 +56,7 @@ use crate::host::Host;
 use crate::host::memory::Memory;
 use crate::identity;
 use crate::leader::{self, LeaderContext};
+use crate::ledger::StoredLedger;
 use crate::membership;
 use crate::node_peers::ReplicaPeers;
 
@@ -129,6 +130,8 @@ pub struct Replica {
     pub(crate) memory: Arc<ReplicaMemory>,
     pub(crate) backup: Arc<ReplicaBackup>,
     pub(crate) audit: Arc<ReplicaAudit>,
+    /// `None` for the system cluster.
+    pub(crate) ledger: Option<Arc<StoredLedger>>,
     pub(crate) residency: Residency,
     pub(crate) versions: Versions,
     pub(crate) scrapes: metrics::Scrapes,
@@ -202,10 +205,14 @@ impl Replica {
         let server = ApiServer::new(config, shared_store, shared, security);
         server.set_cluster_id(spec.cluster_id.as_str());
         server.set_downloads(host.agents.for_replica());
-        if spec.account().is_some() {
-            server.set_account(host.accounts.of(&spec.cluster_ref.namespace), &spec.cluster_ref.name, TokenKey::of(&bundle));
-            server.set_ledger(Arc::new(crate::ledger::StoredLedger { store: Arc::clone(server.store()), clock: Arc::clone(&clock) }));
-        }
+        let ledger = spec.account().map(|_| {
+            let (account, name) = (host.accounts.of(&spec.cluster_ref.namespace), &spec.cluster_ref.name);
+            server.set_account(Arc::clone(&account), name, TokenKey::of(&bundle));
+            let (store, cluster) = (Arc::clone(server.store()), (id.cluster.clone(), name.clone()));
+            let ledger = Arc::new(StoredLedger { store, clock: Arc::clone(&clock), account, cluster, server: Arc::downgrade(&server) });
+            server.set_ledger(Arc::<StoredLedger>::clone(&ledger));
+            ledger
+        });
 
         let issued = serving(host, &bundle, &services)?;
         let certificate = CertificateSlot::from_pem(&issued.0, &issued.1)?;
@@ -258,6 +265,7 @@ impl Replica {
             id: id.clone(),
             store,
             server: Arc::clone(&server),
+            ledger,
             tasks: tasks.clone(),
             state: told,
             serves,

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use wheelhouse_client::{Api, ClientError};
-use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, NAME, PLURAL};
+use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, Member, NAME, PLURAL};
 use wheelhouse_kinds::fleet::annotations::DEFAULT_CLUSTER_TTL;
 use wheelhouse_kinds::fleet::{AccountSettings, Role};
 
@@ -77,7 +77,8 @@ fn recorded(settings: &AccountSettingsSpec) -> Value {
         (provider.name.clone(), json!(provider))
     });
     let providers: Value = providers.collect::<serde_json::Map<_, _>>().into();
-    json!({"providers": providers, "members": settings.members, "maxCredentialDays": settings.max_credential_days})
+    let members: Vec<Member> = settings.members.iter().map(|member| Member { added_after: None, ..member.clone() }).collect();
+    json!({"providers": providers, "members": members, "maxCredentialDays": settings.max_credential_days})
 }
 
 async fn store(api: &Api<'_>, settings: &AccountSettings) -> Result<AccountSettings, ClientError> {

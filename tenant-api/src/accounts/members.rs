@@ -7,11 +7,12 @@ use wheelhouse_client::ListOptions;
 use wheelhouse_kinds::fleet;
 use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, MAX_MEMBERS, Member as Stored};
 use wheelhouse_kinds::fleet::annotations::DEFAULT_CLUSTER_TTL;
-use wheelhouse_tenant_types::{Items, Member, MemberRequest, Settings, SettingsPatch};
+use wheelhouse_tenant_types::{Items, Member, MemberRequest, Revocation, Settings, SettingsPatch};
 
 use crate::accounts::remaining_access::Access;
 use crate::accounts::{account_settings, stored_keys};
 use crate::auth::{Caller, settings_of};
+use crate::credentials::revocation::{self, Subject};
 use crate::pages::{Page, Sent};
 use crate::problem::Problem;
 use crate::state::App;
@@ -33,18 +34,8 @@ fn insert(settings: &mut AccountSettingsSpec, member: &Stored) -> Result<(), Pro
     if settings.members.len() >= MAX_MEMBERS {
         return Err(Problem::conflict(format!("the account has {MAX_MEMBERS} members; give roles to groups instead of users")));
     }
-    settings.members.push(member.clone());
+    settings.members.push(Stored { added_after: settings.ended.last().map(|ended| ended.at), ..member.clone() });
     Ok(())
-}
-
-/// Logins stay, and lose this role at their next request.
-pub async fn remove(app: &App, caller: &Caller, id: &str) -> Result<(), Problem> {
-    let removal = |settings: &mut AccountSettingsSpec| {
-        let index = settings.members.iter().position(|member| member.id() == id).ok_or_else(|| Problem::not_found("member", id))?;
-        settings.members.remove(index);
-        Ok(())
-    };
-    account_settings::update(app, caller, removal).await
 }
 
 /// What `question` says about the account's present members and logins.
@@ -85,7 +76,7 @@ pub async fn list(State(app): State<App>, caller: Caller, Query(query): Query<Pa
 
 /// `DELETE /v1/members/{id}`
 pub async fn delete(State(app): State<App>, caller: Caller, Path(id): Path<String>) -> Result<StatusCode, Problem> {
-    remove(&app, &caller, &id).await.map(|()| StatusCode::NO_CONTENT)
+    revocation::revoke(&app, &caller, Subject::Member(&id), &Revocation::default()).await.map(|_| StatusCode::NO_CONTENT)
 }
 
 /// `GET /v1/settings`

@@ -5,36 +5,33 @@
 
 use std::collections::BTreeSet;
 
-use wheelhouse_kinds::fleet::{Annotated, ApiKey, annotations};
+use wheelhouse_kinds::fleet::ApiKey;
+use wheelhouse_kinds::fleet::account_settings::AccountSettingsSpec;
+use wheelhouse_kinds::fleet::account_settings::ended::{key_of_source, key_source};
 
 use crate::auth::Caller;
 
 /// A key that replaces itself daily would grow its chain for ever.
-const MAX_LINKS: usize = 16;
+const MAX_KEYS: usize = 16;
 
-/// Annotates a credential that the caller creates.
-pub(crate) fn record(credential: &mut impl Annotated, caller: &Caller) {
-    annotations::CREATED_BY.set(credential, &extended(caller.user(), of_key(caller.stored_key())));
+/// The creators of a credential that the caller creates.
+pub(crate) fn of_new(caller: &Caller, settings: &AccountSettingsSpec) -> Vec<String> {
+    let key = caller.stored_key();
+    extended(caller.user(), [behind(key), settings.group_sources(&key.spec.groups)].concat())
 }
 
-/// Never drops the last link, which is the only one that can be a person.
+/// What the holder of `key` stems from. A login is named, so that revoking it ends what it has created.
+pub(crate) fn behind(key: &ApiKey) -> Vec<String> {
+    if key.is_login() { vec![key_source(key.name())] } else { key.creators() }
+}
+
+/// Drops only keys, and not the person behind them.
 fn extended(creator: &str, mut chain: Vec<String>) -> Vec<String> {
     chain.insert(0, creator.to_owned());
-    chain.dedup();
-    if chain.len() > MAX_LINKS {
-        chain.remove(MAX_LINKS / 2);
+    if chain.iter().take_while(|link| key_of_source(link).is_some()).count() > MAX_KEYS {
+        chain.remove(MAX_KEYS / 2);
     }
     chain
-}
-
-pub(crate) fn recorded(credential: &impl Annotated) -> Vec<String> {
-    annotations::CREATED_BY.get(credential).unwrap_or_default()
-}
-
-/// A login stems from its user. A key of an older build names at most its creator.
-pub(crate) fn of_key(key: &ApiKey) -> Vec<String> {
-    let chain = recorded(&key.metadata);
-    if chain.is_empty() { [&key.spec.user, &key.spec.created_by].into_iter().filter(|name| !name.is_empty()).cloned().collect() } else { chain }
 }
 
 /// A user and the keys that stem from them, or everybody.
@@ -49,7 +46,7 @@ impl Creators {
     /// Adds the keys that stem from these creators, through any number of steps.
     pub fn follow(&mut self, keys: &[ApiKey]) {
         let Some(names) = &mut self.0 else { return };
-        let chains: Vec<_> = keys.iter().map(|key| (format!("key:{}", key.name()), of_key(key))).collect();
+        let chains: Vec<_> = keys.iter().map(|key| (key_source(key.name()), key.creators())).collect();
         let mut known = 0;
         while known < names.len() {
             known = names.len();
@@ -61,13 +58,9 @@ impl Creators {
         }
     }
 
-    pub fn made(&self, chain: &[String]) -> bool {
-        self.0.as_ref().is_none_or(|names| chain.iter().any(|link| names.contains(link)))
-    }
-
     /// Whether a key that [`Self::follow`] has seen is one of them.
     pub fn include(&self, key: &ApiKey) -> bool {
-        self.made(&[format!("key:{}", key.name())])
+        self.0.as_ref().is_none_or(|names| names.contains(&key_source(key.name())))
     }
 }
 
@@ -89,6 +82,6 @@ mod tests {
     #[test]
     fn a_long_chain_keeps_the_creator_and_the_person() {
         let chain = (0..40).fold(vec!["acme:ann".to_owned()], |chain, n| extended(&format!("key:{n}"), chain));
-        assert_eq!((chain.len(), chain[0].as_str(), chain[MAX_LINKS - 1].as_str()), (MAX_LINKS, "key:39", "acme:ann"));
+        assert_eq!((chain.len(), chain[0].as_str(), chain[MAX_KEYS].as_str()), (MAX_KEYS + 1, "key:39", "acme:ann"));
     }
 }

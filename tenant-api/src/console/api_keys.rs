@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use axum::extract::{Path, Query};
-use axum::response::{Redirect, Response};
+use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::Role;
-use wheelhouse_tenant_types::{ApiKey, ApiKeyRequest, Items, NewApiKey, Scope};
+use wheelhouse_meta::uri::escape;
+use wheelhouse_tenant_types::{ApiKey, ApiKeyRequest, Items, KeyChoice, NewApiKey, Revocation, Scope};
 
 use super::cluster_list::Done;
 use super::form::Submitted;
@@ -16,9 +17,9 @@ use super::grant;
 use super::maintenance::{ttl_field, typed_seconds};
 use super::parts::{ACTIONS, choice, confirmed, copyable, data_table, description_field, done, hidden, more, time, titled, trouble};
 use super::session::Session;
-use super::sign_in::Nothing;
 use crate::api_keys;
 use crate::auth::settings_of;
+use crate::credentials::revocation::{self, CREATED_KEYS, Subject};
 use crate::draw::Draw;
 use crate::pages::Page;
 use crate::problem::Problem;
@@ -161,7 +162,7 @@ fn table(keys: &[ApiKey], own: &str, token: Option<&str>) -> Markup {
                     @if let Some(at) = &key.last_used_at { p.hint { "Used " (time(at)) } }
                 }
                 td.actions {
-                    @let question = if is_own { "You are using this key and will be signed out." } else { "Clients that use this key lose access immediately." };
+                    @let question = if is_own { "You are using this key and will be signed out. The kubeconfigs and tokens that it created end too." } else { "Clients that use this key, or a kubeconfig or token that it created, lose access immediately." };
                     @if let Some(token) = token {
                         (confirmed("Revoke", &format!("API key {}", key.id), question, &format!("/api-keys/{}/revoke", key.id), token))
                     }
@@ -195,9 +196,40 @@ pub async fn submit(form: Submitted<Session, NewKey>) -> Result<Response, Proble
     }
 }
 
-pub async fn revoke(Path(id): Path<String>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
-    api_keys::remove(&form.holder.app, &form.holder.caller, &id).await?;
-    Ok(Redirect::to("/api-keys?done=revoked"))
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub struct Choice {
+    keys: Option<KeyChoice>,
+}
+
+pub async fn revoke(Path(id): Path<String>, form: Submitted<Session, Choice>) -> Result<Response, Problem> {
+    let Submitted { holder: session, fields, .. } = form;
+    let options = Revocation { keys: fields.keys, keep_credentials: false };
+    match revocation::revoke(&session.app, &session.caller, Subject::Key(&id), &options).await {
+        Ok(found) if found.revoked.len() + found.kept.len() + found.failures.len() > 1 && id != session.caller.key().id => {
+            Ok(super::issued::report(html! {}, &found).shown_at("/api-keys"))
+        }
+        Ok(_) => Ok(Redirect::to("/api-keys?done=revoked").into_response()),
+        Err(problem) if problem.kind == CREATED_KEYS => {
+            let account = session.account();
+            Ok(account.page("Revoke an API key", "/api-keys", Some(&problem), question(&id, &problem, &account.token)))
+        }
+        Err(problem) => Err(problem),
+    }
+}
+
+/// Asks what becomes of the keys that the key `id` has created.
+fn question(id: &str, problem: &Problem, token: &str) -> Markup {
+    html! {
+        h1 { "Revoke API key " (id) }
+        form.card method="post" action=(format!("/api-keys/{}/revoke", escape(id))) {
+            (hidden(token))
+            p { (problem.detail.rsplit_once("; choose").map_or(problem.detail.as_str(), |(named, _)| named)) "." }
+            p { "Keep them if you are replacing this key. Revoke them if it has leaked." }
+            button type="submit" name="keys" value="keep" { "Revoke it and keep them" } " "
+            button.danger type="submit" name="keys" value="revoke" { "Revoke them too" }
+        }
+    }
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use super::form::result::{Content, Shown};
 use super::parts::{Field, confirmed, count, data_table, done, field, time, warnings};
 use super::session::Session;
 use super::sign_in::Nothing;
-use crate::credentials::issued;
+use crate::credentials::{issued, revocation};
 use crate::problem::Problem;
 
 #[derive(Default, Deserialize)]
@@ -30,7 +30,7 @@ fn table(title: &str, credentials: &[IssuedCredential]) -> Markup {
                 @for credential in credentials {
                     tr {
                         th scope="row" { (credential) }
-                        td data-label="Created by" { (credential.created_by) }
+                        td data-label="Created by" { (credential.created_by) @if credential.outlives_creator { " " span.pill.off { "Gone" } } }
                         td data-label="Expires" { @if credential.expires_at.is_empty() { "Never" } @else { (time(&credential.expires_at)) } }
                         td data-label="Description" { (credential.description) }
                     }
@@ -76,7 +76,12 @@ pub async fn page(session: Session, Query(selection): Query<Selection>) -> Resul
 }
 
 pub async fn revoke(Query(selection): Query<Selection>, form: Submitted<Session, Nothing>) -> Result<Response, Problem> {
-    let found = issued::revoke_all(&form.holder.app, &form.holder.caller, &selection.user).await?;
-    let summary = html! { p role="status" { "Revoked " (count(found.revoked.len(), "credential")) "." } (warnings(&found.failures)) };
-    Ok(Content::report(summary, table("Revoked", &found.revoked)).shown_at(&format!("/credentials?user={}", escape(&selection.user))))
+    let found = revocation::revoke_creator(&form.holder.app, &form.holder.caller, &selection.user).await?;
+    Ok(report(html! {}, &found).shown_at(&format!("/credentials?user={}", escape(&selection.user))))
+}
+
+/// What a revocation has ended and what it has left, after `notice`.
+pub fn report(notice: Markup, found: &IssuedCredentials) -> Content {
+    let summary = html! { (notice) p role="status" { "Revoked " (count(found.revoked.len(), "credential")) "." } (warnings(&found.failures)) };
+    Content::report(summary, html! { (table("Revoked", &found.revoked)) (table("Not revoked", &found.kept)) })
 }

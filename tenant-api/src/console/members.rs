@@ -19,6 +19,7 @@ use super::session::Session;
 use super::sign_in::Nothing;
 use crate::accounts::members;
 use crate::auth::settings_of;
+use crate::credentials::revocation::{self, Subject};
 use crate::problem::Problem;
 use crate::time_to_live;
 
@@ -93,7 +94,7 @@ fn table(view: &View<'_>) -> Markup {
     }
     let mut members: Vec<&Member> = view.settings.members.iter().collect();
     members.sort_by(|a, b| a.name().cmp(b.name()));
-    let question = "They lose this role at once. Credentials that they created stay until you revoke them.";
+    let question = "They lose this role at once, and the keys, kubeconfigs and tokens that needed it end.";
     let rows = html! {
         @for member in members {
             tr {
@@ -187,29 +188,35 @@ pub async fn submit(form: Submitted<Session, NewMember>) -> Result<Response, Pro
     };
     let remaining = members::remaining(&session.app, &session.caller, |access| access.after_addition(&added)).await;
     let warning = warning("The role was added, but the highest role counts.", remaining);
-    Ok(warning.map_or_else(|| Redirect::to("/members?done=member-added").into_response(), |warning| warning.shown_at("/members")))
+    Ok(warning.map_or_else(|| Redirect::to("/members?done=member-added").into_response(), |warning| report(warning).shown_at("/members")))
 }
 
 pub async fn remove(Path(id): Path<String>, form: Submitted<Session, Nothing>) -> Result<Response, Problem> {
     let Session { app, caller, .. } = &form.holder;
     let settings = settings_of(app, caller.id()).await?.spec;
     let removed = settings.members.iter().find(|member| member.id() == id).map(types::Member::of).ok_or_else(|| Problem::not_found("member", &id))?;
-    members::remove(app, caller, &id).await?;
+    let found = revocation::revoke(app, caller, Subject::Member(&id), &types::Revocation::default()).await?;
     let warning =
         warning("The role was removed, but other access may remain.", members::remaining(app, caller, |access| access.after_removal(&removed)).await);
-    Ok(match (warning, removed.user.as_deref().map(escape)) {
-        (Some(warning), Some(user)) => warning.shown_at(&format!("/credentials?user={user}")),
-        (Some(warning), None) => warning.shown_at("/members"),
+    let has_report = !(found.revoked.is_empty() && found.kept.is_empty() && found.failures.is_empty());
+    let content = if has_report { Some(super::issued::report(warning.unwrap_or_default(), &found)) } else { warning.map(report) };
+    Ok(match (content, removed.user.as_deref().map(escape)) {
+        (Some(content), Some(user)) => content.shown_at(&format!("/credentials?user={user}")),
+        (Some(content), None) => content.shown_at("/members"),
         (None, Some(user)) => Redirect::to(&format!("/credentials?done=member-removed&user={user}")).into_response(),
         (None, None) => Redirect::to("/members?done=member-removed").into_response(),
     })
 }
 
+fn report(warning: Markup) -> Content {
+    Content::Report(warning.into_string())
+}
+
 /// Takes the place of the success notice, unless no access remains.
-fn warning(title: &str, remaining: Result<Vec<String>, Problem>) -> Option<Content> {
+fn warning(title: &str, remaining: Result<Vec<String>, Problem>) -> Option<Markup> {
     let remaining = remaining.unwrap_or_else(|problem| vec![format!("failed to check the other roles: {}", problem.detail)]);
     let summary = html! { div.trouble role="alert" { p.what { (title) } ul { @for sentence in &remaining { li { (sentence) } } } } };
-    (!remaining.is_empty()).then(|| Content::Report(summary.into_string()))
+    (!remaining.is_empty()).then_some(summary)
 }
 
 pub async fn set_limit(form: Submitted<Session, Limit>) -> Result<Response, Problem> {

@@ -15,7 +15,7 @@ use crate::accounts::{identity_providers, members};
 use crate::auth::permission::Need::{Account, Any, Cluster, Open, Somewhere};
 use crate::clusters::backups::{clone, deleted, past, restore, volumes};
 use crate::clusters::{self, cluster_settings, import, upgrades, usage};
-use crate::credentials::{cluster_tokens, logins};
+use crate::credentials::{cluster_tokens, logins, revocation};
 use crate::logs::{audit, audit_policy, destinations};
 use crate::nodes::providers;
 use crate::problem::Problem;
@@ -35,17 +35,23 @@ pub(crate) fn all() -> Vec<Route> {
 
         post("/v1/api-keys", 201, api_keys::create).named("createApiKey", "Create an API key").body_is_optional().needs(Account(Owner)),
         get("/v1/api-keys", api_keys::list).named("listApiKeys", "List API keys").needs(Account(Auditor)),
-        delete("/v1/api-keys/{id}", 204, api_keys::revoke).named("revokeApiKey", "Revoke an API key, unless it is the last one")
+        delete("/v1/api-keys/{id}", 204, api_keys::revoke).named("revokeApiKey", "Revoke an API key and its credentials, unless it is the last one or has created keys")
             .needs(Account(Owner)),
-        delete("/v1/api-keys", 204, api_keys::revoke_logins).named("revokeLogins", "Revoke all logins of a user").needs(Account(Owner)),
+        delete("/v1/api-keys", 204, api_keys::revoke_logins).named("revokeLogins", "Revoke all logins of a user and their credentials, unless they have created keys").needs(Account(Owner)),
+        post("/v1/api-keys/{id}/revoke", 200, revocation::of_api_key).named("revokeApiKeyWith", "Revoke an API key, and choose what ends with it")
+            .creates_nothing().body_is_optional().needs(Account(Owner)),
+        post("/v1/api-keys/revoke", 200, revocation::of_logins).named("revokeLoginsWith", "Revoke a user's logins, and choose what ends with them")
+            .creates_nothing().body_is_optional().needs(Account(Owner)),
         get("/v1/whoami", logins::whoami).named("getIdentity", "Get the caller's name and roles").needs(Any),
         delete("/v1/whoami", 204, logins::log_out).named("logOut", "Revoke the caller's own key").needs(Any),
 
         post("/v1/members", 201, members::create).named("addMember", "Give a user or a group a role").creates_nothing().needs(Account(Owner)),
         get("/v1/members", members::list).named("listMembers", "List members").needs(Account(Auditor)),
-        delete("/v1/members/{id}", 204, members::delete).named("removeMember", "Remove a member, unless it is the last owner").needs(Account(Owner)),
+        delete("/v1/members/{id}", 204, members::delete).named("removeMember", "Remove a member and the credentials that needed its role, unless it is the last owner").needs(Account(Owner)),
+        post("/v1/members/{id}/remove", 200, revocation::of_member).named("removeMemberWith", "Remove a member, and choose what ends with it")
+            .creates_nothing().body_is_optional().needs(Account(Owner)),
         get("/v1/credentials", crate::credentials::issued::list).named("listCredentials", "List credentials of all kinds, by creator").needs(Account(Owner)),
-        post("/v1/credentials/revoke", 200, crate::credentials::issued::revoke).named("revokeCredentials", "Revoke all credentials that stem from a user")
+        post("/v1/credentials/revoke", 200, revocation::of_creator).named("revokeCredentials", "Revoke all credentials that stem from a user")
             .creates_nothing().needs(Account(Owner)),
         get("/v1/settings", members::settings).named("getSettings", "Get the account's settings").needs(Account(Auditor)),
         patch("/v1/settings", members::patch_settings).named("updateSettings", "Limit the life of new credentials or clusters")

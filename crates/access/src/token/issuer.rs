@@ -39,9 +39,16 @@ impl Issuer {
         self.sign_claims(claims)
     }
 
-    /// Signs a token that does not expire, and is valid while the Secret named `secret` contains it.
-    pub fn sign_for_secret(&self, namespace: &str, secret: &str, account: &str, account_uid: &str) -> Result<String, jsonwebtoken::errors::Error> {
-        self.sign_claims(&LegacyClaims::new(namespace, secret, account, account_uid))
+    /// Signs a token that does not expire, and is valid while the Secret named `secret` contains it. `id` tells it from that Secret's other tokens.
+    pub fn sign_for_secret(
+        &self,
+        namespace: &str,
+        secret: &str,
+        account: &str,
+        account_uid: &str,
+        id: &str,
+    ) -> Result<String, jsonwebtoken::errors::Error> {
+        self.sign_claims(&LegacyClaims::new(namespace, secret, account, account_uid, id))
     }
 
     fn sign_claims(&self, claims: &impl serde::Serialize) -> Result<String, jsonwebtoken::errors::Error> {

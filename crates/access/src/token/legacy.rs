@@ -26,10 +26,13 @@ pub(super) struct LegacyClaims {
     account: String,
     #[serde(rename = "kubernetes.io/serviceaccount/service-account.uid")]
     account_uid: String,
+    /// Kubernetes has none, and so gives a Secret that is created again the very token that its deletion revoked.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    jti: String,
 }
 
 impl LegacyClaims {
-    pub(super) fn new(namespace: &str, secret: &str, account: &str, account_uid: &str) -> Self {
+    pub(super) fn new(namespace: &str, secret: &str, account: &str, account_uid: &str, id: &str) -> Self {
         Self {
             iss: ISSUER.to_owned(),
             sub: format!("system:serviceaccount:{namespace}:{account}"),
@@ -37,6 +40,7 @@ impl LegacyClaims {
             secret: secret.to_owned(),
             account: account.to_owned(),
             account_uid: account_uid.to_owned(),
+            jti: id.to_owned(),
         }
     }
 }

@@ -121,7 +121,7 @@ annotations! {
     /// The ID of the last key request made for the public issuer, because the latest request of all may be an operator's.
     ISSUER_REQUEST: str = string("fleet.wheelhouse.dev/issuer-request"), on Secret;
 
-    /// The users and keys (`key:ID`) that a credential stems from, its creator first.
+    /// The users and keys (`key:ID`) that a credential stems from, its creator first, and then the user's login and groups.
     CREATED_BY: Vec<String> = json("fleet.wheelhouse.dev/created-by"), on ApiKey, Secret;
     /// The longest time to live, in seconds, of the clusters that this key creates or extends.
     MAX_CLUSTER_TTL: u64 = plain("fleet.wheelhouse.dev/max-cluster-ttl"), on ApiKey;

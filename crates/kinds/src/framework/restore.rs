@@ -153,8 +153,11 @@ pub trait Present {
     /// Whether a dry run would have created the object by now.
     fn is_assumed(&self, kind: &KindInfo, namespace: &str, name: &str) -> bool;
 
-    /// Whether an allocator has reserved the key.
+    /// Whether the store has this key outside the objects, such as an allocator's reservation.
     fn is_reserved(&self, key: &str) -> bool;
+
+    /// Whether the restore undoes one request.
+    fn is_undo(&self) -> bool;
 
     /// Whether the user allows to delete and create an object whose immutable fields differ.
     fn may_replace(&self) -> bool;

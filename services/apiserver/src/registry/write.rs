@@ -301,9 +301,13 @@ impl Writer<'_> {
         };
         let created = stored.clone().filter(|_| write.effect == Effect::Create);
         let granting = stored.as_ref().filter(|value| ledger::may_grant_access(self.resource.info().plural, value)).cloned();
+        let is_withdrawing = stored.is_none() && ledger::may_withdraw_token(self.resource.info().plural, base, &self.key);
         let mut txn = extras.into_txn(&self.key, write.replaced, stored, lease);
         if let Some(value) = granting {
             authors::record_write(self.call, &self.key, &value, base, &mut txn)?;
+        }
+        if is_withdrawing && let Some(ledger) = server.security.ledger.get() {
+            ledger.record_deletion(&self.key, base, &mut txn);
         }
         // Controllers and kubelets retry by themselves, so their frequent writes do not pay for a receipt.
         if self.call.fence.is_none() && !(is_heartbeat && write.effect == Effect::Update) {

@@ -49,6 +49,13 @@ impl Account {
         Arc::clone(&self.settings.borrow().object)
     }
 
+    /// Returns the settings once they pass `is_wanted`.
+    pub async fn until(&self, mut is_wanted: impl FnMut(&AccountSettings) -> bool) -> Arc<AccountSettings> {
+        let mut changes = self.settings.subscribe();
+        let settings = changes.wait_for(|settings| is_wanted(&settings.object)).await.expect("the account holds the sender");
+        Arc::clone(&settings.object)
+    }
+
     /// Puts settings into force, for open connections too. Returns `false` if they are in force already.
     pub fn update(&self, object: &Arc<AccountSettings>, now: Timestamp) -> bool {
         self.settings.send_if_modified(|old| {

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -33,6 +33,8 @@ pub struct ConnectionInfo {
     verified: Mutex<Option<Verified>>,
     /// The revision of the credential's Secret when it last vouched for the certificate.
     vouched_by: AtomicU64,
+    /// The stamp of the account's last revocation that the certificate is known to have outlasted.
+    pub(super) cleared_at: AtomicI64,
     pub(super) closer: Option<Closer>,
     /// The members and keys whose tokens have come over this connection.
     pub(super) sessions: Mutex<Vec<Session>>,
@@ -52,6 +54,7 @@ impl ConnectionInfo {
             certificates,
             verified: Mutex::new(None),
             vouched_by: AtomicU64::new(u64::MAX),
+            cleared_at: AtomicI64::new(0),
             closer: None,
             sessions: Mutex::default(),
             ledger_entry: OnceLock::new(),

@@ -1,9 +1,10 @@
 //! The request path's part of the ledger, which records who created each credential in a cluster.
 //!
 //! The host keeps the entries, through [`Ledger`]. Authentication knows only an entry's key, and
-//! whether its value starts with [`REVOKED`]. A credential without an entry is not revoked.
+//! whether its value starts with [`REVOKED`] or the ledger says that it [has ended](Ledger::has_ended).
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use async_trait::async_trait;
 use base64::Engine as _;
@@ -42,6 +43,12 @@ pub trait Ledger: HostRoutes {
     /// Extends the transaction that stores `value`, which may grant access. Returns a warning.
     fn record_write(&self, author: &Author, key: &[u8], value: &[u8], base: &Snapshot, txn: &mut Txn) -> Answer<Option<String>>;
 
+    /// Extends the transaction that deletes the token Secret or the ServiceAccount at `key`.
+    fn record_deletion(&self, key: &[u8], base: &Snapshot, txn: &mut Txn);
+
+    /// Whether a revocation in the account ends the credential with this entry, which may not be marked yet.
+    fn has_ended(&self, state: &Snapshot, key: &[u8]) -> bool;
+
     /// Records a token before it is signed, and returns its `jti`; `None` if it needs no entry.
     async fn record_token(&self, author: &Author, namespace: &str, account: &str, spec: &Value) -> Answer<Option<String>>;
 }
@@ -72,6 +79,11 @@ pub fn key_of_displaced(key: &[u8], account_uid: &str) -> Bytes {
 /// The key of the entry of one account's token in the Secret whose own entry is at `key`.
 pub fn key_of_token_secret(state: &Snapshot, key: Bytes, account_uid: &str) -> Bytes {
     Some(key_of_displaced(&key, account_uid)).filter(|displaced| state.get(displaced).is_some()).unwrap_or(key)
+}
+
+/// The key of the entry of a kubeconfig, if `user` is the name in one's certificate.
+pub fn key_of_kubeconfig(user: &str) -> Option<Bytes> {
+    Some(key_of_object(object_key("", "secrets", "kube-system", &authn::credential::secret_name(user)?).as_bytes()))
 }
 
 /// By serial number and not by fingerprint, which the holder of an ECDSA signature can change.
@@ -124,7 +136,7 @@ pub async fn until_revoked(store: Arc<dyn Store>, key: Bytes) {
 }
 
 /// Whether the [`Ledger`] must see the write of this stored value.
-pub(crate) fn may_grant_access(plural: &str, value: &[u8]) -> bool {
+pub fn may_grant_access(plural: &str, value: &[u8]) -> bool {
     let is_credential = |secret: Value| {
         let types = ["kubernetes.io/service-account-token", "bootstrap.kubernetes.io/token", authn::credential::SECRET_TYPE];
         types.iter().any(|name| secret["type"] == *name)
@@ -136,15 +148,41 @@ pub(crate) fn may_grant_access(plural: &str, value: &[u8]) -> bool {
     }
 }
 
+/// Whether the [`Ledger`] must see the deletion of the object at `key`.
+pub(crate) fn may_withdraw_token(plural: &str, base: &Snapshot, key: &[u8]) -> bool {
+    plural == "serviceaccounts" || (plural == "secrets" && base.get(key).is_some_and(|old| may_grant_access(plural, &old.value)))
+}
+
 impl Security {
+    /// Whether the credential with this entry is revoked, in the cluster or in its account.
+    pub fn has_ended(&self, state: &Snapshot, key: &[u8]) -> bool {
+        is_revoked(state, key) || self.ledger.get().is_some_and(|ledger| ledger.has_ended(state, key))
+    }
+
+    /// The same for the kubeconfig of this connection. It reads the entry once for each revocation in the account.
+    pub(super) fn has_kubeconfig_ended(&self, connection: &ConnectionInfo, user: &str) -> bool {
+        let Some(members) = self.members.get() else { return false };
+        let stamp = members.account.settings.borrow().object.spec.last_stamp().as_micros();
+        if connection.cleared_at.load(Ordering::Relaxed) == stamp {
+            return false;
+        }
+        let has_ended = key_of_kubeconfig(user).is_some_and(|key| self.has_ended(&self.store.snapshot(), &key));
+        if !has_ended {
+            connection.cleared_at.store(stamp, Ordering::Relaxed);
+        }
+        has_ended
+    }
+
     /// Refuses a revoked credential, and closes the connection once a recorded one is revoked.
     pub(super) fn check_ledger(&self, key: Option<&Bytes>, connection: &ConnectionInfo, trail: &AuditTrail) -> Answer<()> {
         let Some(key) = key.filter(|_| self.ledger.get().is_some()) else { return Ok(()) };
         trail.seen().ledger_entry = Some(key.clone());
         let state = self.store.snapshot();
-        let Some(entry) = state.get(key) else { return Ok(()) };
-        if entry.value.starts_with(REVOKED) {
+        if self.has_ended(&state, key) {
             return Err(Box::new(Status::unauthorized()));
+        }
+        if state.get(key).is_none() {
+            return Ok(());
         }
         let mut guarded = connection.guarded.lock();
         if let Some(closer) = &connection.closer

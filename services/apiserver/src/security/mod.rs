@@ -19,6 +19,7 @@ mod audit_trail;
 mod closable;
 mod connection;
 mod credentials;
+mod decoded;
 pub(crate) mod derived;
 pub mod ledger;
 mod lookups;
@@ -77,6 +78,7 @@ pub struct Security {
     clock: Arc<dyn Clock>,
     credentials: CredentialStore,
     policy: View<Policy>,
+    decoded: decoded::Decoded,
     pub(crate) nodes: View<pods_by_node::PodsByNode>,
     audit: Option<AuditSink>,
     pub(crate) auditor: Arc<Auditor>,
@@ -96,6 +98,7 @@ impl Security {
             clock,
             credentials: CredentialStore::new(credentials),
             policy: View::new(),
+            decoded: decoded::Decoded::default(),
             nodes: View::new(),
             audit: None,
             members: OnceLock::new(),
@@ -139,6 +142,7 @@ impl Security {
 
     pub(crate) fn clear_caches(&self) {
         self.policy.clear();
+        self.decoded.clear();
         self.nodes.clear();
     }
 
@@ -146,7 +150,7 @@ impl Security {
     pub async fn authenticate(&self, connection: &ConnectionInfo, headers: &HeaderMap, trail: &AuditTrail) -> Answer<User> {
         let credentials = &self.credentials.current;
         let refused = match connection.user(credentials, self.clock.now()) {
-            Some(Ok(user)) if self.is_alive(connection, &user.name).await? => {
+            Some(Ok(user)) if self.is_alive(connection, &user.name).await? && !self.has_kubeconfig_ended(connection, &user.name) => {
                 self.check_ledger(connection.ledger_entry(), connection, trail)?;
                 return Ok(authn::authenticated(user));
             }
@@ -284,7 +288,7 @@ impl Security {
     /// object grants. Call it before validation.
     pub async fn admit_mutating(&self, request: &admission::Request<'_>, object: &mut Value) -> Answer<()> {
         let (original, mutated) = {
-            let lookups = self.lookups();
+            let lookups = self.decoded.beside(self.store.snapshot());
             (admission::may_fail_halfway(request, &lookups).then(|| object.clone()), admission::mutate(request, object, &lookups))
         };
         if mutated.is_err() {
@@ -293,7 +297,7 @@ impl Security {
             }
             let snapshot = self.current_state().await?;
             let snapshot = self.wait_for_default_account(request, object, snapshot).await;
-            admission::mutate(request, object, &SnapshotLookups(snapshot))?;
+            admission::mutate(request, object, &self.decoded.beside(snapshot))?;
         }
         let policy = self.policy.current(&*self.store);
         escalation::check(request, object, &policy, &|check| self.decide(&policy, check))
@@ -309,17 +313,18 @@ impl Security {
                 admission::owner_references::validate(request, object)?;
             }
         }
-        let validate = |lookups: &SnapshotLookups, notes: &mut Notes| {
+        let validate = |state: Snapshot, notes: &mut Notes| {
+            let lookups = &self.decoded.beside(state);
             if self.node_restriction {
                 admission::node_restriction::validate(request, object, lookups)?;
             }
             admission::validate(request, object, lookups, notes)
         };
-        if validate(&self.lookups(), notes).is_ok() {
+        if validate(self.store.snapshot(), notes).is_ok() {
             return Ok(());
         }
         *notes = Notes::default();
-        validate(&SnapshotLookups(self.current_state().await?), notes)
+        validate(self.current_state().await?, notes)
     }
 
     /// A controller makes the account a moment after the namespace; whoever creates both in one go should not have to know.
@@ -373,7 +378,7 @@ impl Security {
             }
             let claims = self.credentials.verify(token);
             let accepted = authn::token(token, claims.as_deref(), &credentials.issuer, audiences, &current, self.clock.now())?;
-            if ledger::key_of_token(&current.0, token, claims.as_deref().ok()).is_some_and(|key| ledger::is_revoked(&current.0, &key)) {
+            if ledger::key_of_token(&current.0, token, claims.as_deref().ok()).is_some_and(|key| self.has_ended(&current.0, &key)) {
                 return Err(InvalidToken::Refused("the token was revoked with its creator's credentials".to_owned()));
             }
             Ok(accepted)

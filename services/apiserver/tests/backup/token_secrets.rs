@@ -43,6 +43,11 @@ async fn deleting_a_token_secret_revokes_the_token_and_drops_the_reference() {
     cluster.remove(SECRET).await;
     assert!(!cluster.is_robot(&token).await);
     cluster.until(ACCOUNT, |account| account["secrets"] == json!([{"name": "other"}])).await;
+
+    let metadata = json!({"name": "robot-token", "annotations": {"kubernetes.io/service-account.name": "robot"}});
+    cluster.create("/api/v1/namespaces/web/secrets", json!({"metadata": metadata, "type": "kubernetes.io/service-account-token"})).await;
+    let next = cluster.robot_token().await;
+    assert_eq!([cluster.is_robot(&token).await, cluster.is_robot(&next).await], [false, true], "the same name gets another token");
 }
 
 #[tokio::test]

@@ -16,7 +16,7 @@ const SECRET: &str = "/api/v1/namespaces/default/secrets/token";
 async fn start(listed: &[Value]) -> (Harness, String) {
     let h = Harness::start().await;
     let account = h.post(&format!("{CORE}/serviceaccounts"), &json!({"metadata": {"name": "robot"}, "secrets": listed})).await.expect(201);
-    let token = h.server.token_issuer().sign_for_secret("default", "token", "robot", account["metadata"]["uid"].as_str().unwrap()).unwrap();
+    let token = h.server.token_issuer().sign_for_secret("default", "token", "robot", account["metadata"]["uid"].as_str().unwrap(), "1").unwrap();
     let metadata = json!({"name": "token", "annotations": {NAME_ANNOTATION: "robot"}, "labels": {LAST_USED_LABEL: "2020-01-01"}});
     let secret = json!({"metadata": metadata, "type": "kubernetes.io/service-account-token", "data": {"token": STANDARD.encode(&token)}});
     h.post(&format!("{CORE}/secrets"), &secret).await.expect(201);

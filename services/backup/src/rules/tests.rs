@@ -221,3 +221,20 @@ fn clone_keeps_the_creators_of_objects_and_not_those_of_the_originals_tokens() {
     let records = clone(&holding(keys.iter().map(|key| (key.clone(), Bytes::from("{}")))));
     assert_eq!(records.into_keys().collect::<Vec<_>>(), keys[..1]);
 }
+
+#[test]
+fn a_withdrawn_token_does_not_return_and_its_successor_stays() {
+    let secret = |token: &str| {
+        let annotations = json!({"kubernetes.io/service-account.name": "robot", "kubernetes.io/service-account.uid": "1"});
+        json!({"metadata": {"annotations": annotations}, "type": "kubernetes.io/service-account-token", "data": {"token": token}})
+    };
+    let paths = ["core/secrets/web/deleted", "core/secrets/web/replaced", "core/secrets/web/of-a-namespace"];
+    let past = state(&paths.map(|path| (path, secret(path))));
+    let marks = paths[..2].iter().map(|path| (Bytes::from(account_token::withdrawal_key(&secret(path)).unwrap()), Bytes::from("{}")));
+    let live = state(&[(paths[1], secret("new"))]);
+    let present = holding(live.range(b"", None).map(|record| (record.key.clone(), record.value.clone())).chain(marks));
+    let InPlace { records, warnings } = in_place(&past, &present);
+    assert_eq!(paths.map(|path| get(&records, path)["data"]["token"].clone()), [Value::Null, json!("new"), json!(paths[2])]);
+    assert!(warnings[0].ends_with("was deleted: web/deleted, web/replaced"), "{warnings:?}");
+    assert_eq!(in_place(&past, &holding(records.iter().map(|(key, record)| (key.clone(), record.value.clone())))).records, records);
+}

@@ -2,8 +2,9 @@
 
 use serde_json::json;
 use wheelhouse_tenant_client::Reply;
-use wheelhouse_tenant_types::{self as types, ApiKeyRequest, Scope};
+use wheelhouse_tenant_types::{self as types, ApiKeyRequest, KeyChoice, Revocation, Scope};
 
+use super::member::report_revocation;
 use crate::api;
 use crate::args::{ApiKey, Connection, Output};
 use crate::error::CliError;
@@ -47,15 +48,20 @@ pub async fn run(connection: &Connection, output: Output, command: ApiKey) -> Re
             }
             output::list_shortened(output, &keys, &columns, "DESCRIPTION", "There are no API keys.");
         }
-        ApiKey::Revoke { user: Some(user), .. } => {
-            api.revoke_logins(&user).await?;
-            output::result(output, &json!({"name": user, "state": "Revoked"}), &format!("All logins of {user} revoked."));
-            output::hint("A member can log in again; `wheelhouse member remove --revoke` takes the role and what they created.");
-        }
-        ApiKey::Revoke { id, user: None } => {
+        ApiKey::Revoke { id, user, keys, keep_credentials } => {
+            let keys = keys.map(|choice| if choice == "keep" { KeyChoice::Keep } else { KeyChoice::Revoke });
+            let options = Revocation { keys, keep_credentials };
+            if let Some(user) = user {
+                let found = api.revoke_logins(&user, &options).await?;
+                output::result(output, &json!({"name": user, "state": "Revoked", "credentials": found}), &format!("All logins of {user} revoked."));
+                report_revocation(&found, |ended| ended.kind == "login");
+                output::hint("A member can log in again; `wheelhouse member remove` takes the role.");
+                return Ok(());
+            }
             let id = id.unwrap_or_default();
-            api.revoke_api_key(&id).await?;
-            output::result(output, &json!({"id": id, "state": "Revoked"}), &format!("API key {id} revoked."));
+            let found = api.revoke_api_key_with(&id, &options).await?;
+            output::result(output, &json!({"id": id, "state": "Revoked", "credentials": found}), &format!("API key {id} revoked."));
+            report_revocation(&found, |ended| ended.id == id);
             if types::parse::api_key(&wheelhouse_tenant_client::resolve(&connection.into())?.api_key).is_ok_and(|key| key.id == id) {
                 output::hint("You were logged in with this key. Run `wheelhouse login` with one of the account's other keys.");
             }

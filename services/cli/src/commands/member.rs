@@ -6,7 +6,7 @@ use serde_json::json;
 use wheelhouse_kinds::fleet::Role;
 use wheelhouse_tenant_api::remaining_access::Access;
 use wheelhouse_tenant_client::{Api, Reply};
-use wheelhouse_tenant_types::{ApiKey, Grant, IssuedCredential, IssuedCredentials, Member, MemberRequest};
+use wheelhouse_tenant_types::{ApiKey, Grant, IssuedCredential, IssuedCredentials, Member, MemberRequest, Revocation};
 
 use crate::api;
 use crate::args::{Connection, Output};
@@ -40,7 +40,7 @@ pub enum Command {
         #[arg(long, value_name = "NAME")]
         user: Option<String>,
     },
-    /// Take a role away. Open watches and exec sessions that needed it end.
+    /// Take a role away. The sessions, API keys, kubeconfigs and tokens that needed it end.
     #[command(visible_alias = "rm", group(ArgGroup::new("who").required(true).args(["id", "user", "group"])))]
     Remove {
         /// ID of the member, from `member list`.
@@ -51,9 +51,12 @@ pub enum Command {
         /// Remove all roles of this group instead.
         #[arg(long, value_name = "NAME")]
         group: Option<String>,
-        /// Also revoke the user's logins, the credentials that they created, and those that these created. The user need not be a member by name.
+        /// Revoke all of the user's logins and credentials, even if a group still gives them a role. The user need not be a member by name.
         #[arg(long, conflicts_with_all = ["id", "group"])]
         revoke: bool,
+        /// Keep the API keys, kubeconfigs and tokens that they created valid. `member credentials` marks them.
+        #[arg(long, conflicts_with = "revoke")]
+        keep_credentials: bool,
     },
 }
 
@@ -61,7 +64,7 @@ const CREDENTIAL_COLUMNS: [output::Column<IssuedCredential>; 6] = [
     ("ID", |credential| credential.id.clone()),
     ("KIND", |credential| credential.kind.clone()),
     ("CLUSTER", |credential| credential.cluster.clone()),
-    ("CREATED BY", |credential| credential.created_by.clone()),
+    ("CREATED BY", |credential| credential.created_by.clone() + if credential.outlives_creator { " (gone)" } else { "" }),
     ("EXPIRES", |credential| credential.expires_at.clone()),
     ("DESCRIPTION", |credential| credential.description.clone()),
 ];
@@ -112,12 +115,19 @@ pub async fn run(connection: &Connection, output: Output, command: Command) -> R
             report_gaps(&found);
         }
         Command::Remove { user: Some(user), revoke: true, .. } => remove_and_revoke(&api, output, &user).await?,
-        Command::Remove { id, user, group, .. } => remove(&api, output, id, user, group).await?,
+        Command::Remove { id, user, group, keep_credentials, .. } => remove(&api, output, id, user, group, keep_credentials).await?,
     }
     Ok(())
 }
 
-async fn remove(api: &Api, output: Output, id: Option<String>, user: Option<String>, group: Option<String>) -> Result<(), CliError> {
+async fn remove(
+    api: &Api,
+    output: Output,
+    id: Option<String>,
+    user: Option<String>,
+    group: Option<String>,
+    keep_credentials: bool,
+) -> Result<(), CliError> {
     let is_removed = |member: &Reply<Member>| id.as_ref().map_or(member.user == user && member.group == group, |id| *id == member.id);
     let (members, others): (Vec<_>, Vec<_>) = api.members().await?.into_iter().partition(is_removed);
     let Some(first) = members.first() else {
@@ -125,28 +135,47 @@ async fn remove(api: &Api, output: Output, id: Option<String>, user: Option<Stri
         return Err(CliError::Refused { code: 404, detail });
     };
     let remaining = access(&others, &api.api_keys().await?).after_removal(first);
-    for member in &members {
-        api.remove_member(&member.id).await?;
-    }
+    let found = remove_all(api, &members, keep_credentials).await?;
     let name = first.user.as_deref().or(first.group.as_deref()).unwrap_or_default();
     let grants: Vec<Grant> = members.iter().map(|member| Grant { role: member.role.clone(), clusters: member.clusters.clone() }).collect();
-    let removed = json!({"id": first.id, "state": "Removed", "items": members});
+    let removed = json!({"id": first.id, "state": "Removed", "items": members, "credentials": found});
     output::result(output, &removed, &format!("Removed from {name}: {}.", describe(&grants)));
     remaining.iter().for_each(|sentence| output::warn(sentence));
-    // Owners who have removed themselves may not read the list.
-    if first.user.is_some()
-        && let Ok(found) = api.credentials(Some(name)).await
-    {
-        if !found.items.is_empty() {
-            output::hint(&format!("Not revoked:{}", lines(&found.items)));
-            output::hint(&format!("To revoke them: wheelhouse member remove --revoke --user {}", quoted(name)));
-        }
-        report_gaps(&found);
-    } else {
-        output::hint("Credentials that they created stay valid; see `wheelhouse member credentials`.");
-    }
+    report_revocation(&found, |_| false);
     advise_audit(name, first.user.is_some());
     Ok(())
+}
+
+async fn remove_all(api: &Api, members: &[Reply<Member>], keep_credentials: bool) -> Result<IssuedCredentials, CliError> {
+    let mut all = IssuedCredentials::default();
+    for member in members {
+        add(&mut all, api.remove_member(&member.id, &Revocation { keys: None, keep_credentials }).await?.value);
+    }
+    Ok(all)
+}
+
+/// Adds the result of a further revocation, which may name the same credentials as left.
+fn add(all: &mut IssuedCredentials, found: IssuedCredentials) {
+    let is_named_again = |earlier: &IssuedCredential| {
+        let mut later = found.items.iter().chain(&found.kept).chain(&found.revoked);
+        later.any(|later| (&later.kind, &later.id, &later.cluster) == (&earlier.kind, &earlier.id, &earlier.cluster))
+    };
+    all.items.retain(|earlier| !is_named_again(earlier));
+    all.kept.retain(|earlier| !is_named_again(earlier));
+    all.unattributed.clear();
+    all.failures.clear();
+    all.extend(found);
+}
+
+/// Says what has ended beside the credentials that the command has named, and what has not.
+pub fn report_revocation(found: &IssuedCredentials, is_named: impl Fn(&IssuedCredential) -> bool) {
+    let others: Vec<IssuedCredential> = found.revoked.iter().filter(|ended| !is_named(ended)).cloned().collect();
+    for (title, credentials) in [("Also revoked:", &others), ("Still valid:", &found.items)] {
+        if !credentials.is_empty() {
+            output::hint(&format!("{title}{}", lines(credentials)));
+        }
+    }
+    report_gaps(found);
 }
 
 fn access<'a>(members: &'a [Reply<Member>], keys: &'a [Reply<ApiKey>]) -> Access<'a> {
@@ -159,10 +188,8 @@ async fn remove_and_revoke(api: &Api, output: Output, user: &str) -> Result<(), 
         return Err(CliError::Usage(format!("you are logged in as {user}; another owner must revoke your credentials")));
     }
     let (members, others): (Vec<_>, Vec<_>) = api.members().await?.into_iter().partition(|member| member.user.as_deref() == Some(user));
-    for member in &members {
-        api.remove_member(&member.id).await?;
-    }
-    let found = api.revoke_credentials(user).await?;
+    let mut found = remove_all(api, &members, false).await?;
+    add(&mut found, api.revoke_credentials(user).await?.value);
     if found.revoked.is_empty() {
         warn_of_address(user);
     }

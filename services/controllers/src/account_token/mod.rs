@@ -86,7 +86,8 @@ impl TokenController {
         // Unlike Kubernetes, this replaces a token whose key the cluster does not have: tenants do not control when keys are retired.
         let token = data(&secret, "token");
         if token.is_empty() || matches!(self.issuer.verify(&token), Err(SignatureError::UnknownKey | SignatureError::Forged)) {
-            match self.issuer.sign_for_secret(&key.namespace, &key.name, &account.key.name, account.uid()) {
+            let id = ["uid", "resourceVersion"].map(|field| secret["metadata"][field].as_str().unwrap_or_default()).join("-");
+            match self.issuer.sign_for_secret(&key.namespace, &key.name, &account.key.name, account.uid(), &id) {
                 Ok(token) => fields.push(("token", token)),
                 Err(error) => tracing::error!(secret = %key, %error, "failed to sign a service-account token"),
             }

@@ -141,7 +141,7 @@ mod tests {
             let signing = SigningKey::from_pem(EcKey::generate().unwrap().to_pem().as_bytes()).unwrap();
             Issuer { url: String::new(), audiences: Vec::new(), signing, retired: Vec::new() }
         });
-        let token = old.sign_for_secret("shop", "ci", "robot", "uid").unwrap();
+        let token = old.sign_for_secret("shop", "ci", "robot", "uid", "1").unwrap();
         let secret = json!({"metadata": {"name": "ci", "namespace": "shop"}, "data": {"token": STANDARD.encode(token)}});
         assert_eq!(token_secret(&secret, &old).unwrap(), "token Secret shop/ci: signed with the old key; replace it");
         assert_eq!(token_secret(&secret, &other), None);

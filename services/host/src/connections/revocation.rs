@@ -22,7 +22,16 @@ pub fn watch(closer: &Closer, certificate: Option<&[u8]>, store: &ReplicatedStor
     let user = certificate.and_then(|der| CertificateInfo::parse(der).ok()).map(|info| info.subject.common_name).unwrap_or_default();
     let Some(id) = credential::id_of(&user) else { return };
     let secret = KeyRange::key(format!("{SECRET_PREFIX}{id}"));
-    let revoked = until_revoked(store.clone(), user, secret, store.snapshot().revision());
+    let state = store.snapshot();
+    let Some(entry) = ledger::key_of_kubeconfig(&user).filter(|entry| !ledger::is_revoked(&state, entry)) else { return };
+    // A finalizer or a webhook may keep the Secret of a kubeconfig whose entry is marked.
+    let (marked, deleted) = (ledger::until_revoked(Arc::new(store.clone()), entry), until_revoked(store.clone(), user, secret, state.revision()));
+    let revoked = async move {
+        tokio::select! {
+            () = marked => {}
+            () = deleted => {}
+        }
+    };
     let mut stop = tasks.stop_signal();
     let ended = async move {
         // An upgraded connection must not outlive the replica that watches its credential.

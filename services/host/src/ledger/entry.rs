@@ -2,10 +2,16 @@
 
 use std::sync::Arc;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use wheelhouse_access::authn::credential;
+use wheelhouse_apiserver::security::ledger;
 use wheelhouse_base::Timestamp;
+use wheelhouse_kinds::core::secret::bootstrap_token;
+use wheelhouse_kinds::fleet::annotations;
 use wheelhouse_mvcc::command::prefix_end;
 use wheelhouse_mvcc::{KeyValue, Snapshot, Txn};
 use wheelhouse_objects::stored;
@@ -36,6 +42,19 @@ pub(super) enum Kind {
     Anonymous,
 }
 
+impl Kind {
+    /// With the credential's ID. `path` is the Secret's namespace and name.
+    pub fn of_secret<'a>(path: &'a str, secret: &Value) -> Option<(Self, &'a str)> {
+        let id = |prefix: &str| path.strip_prefix("kube-system/")?.strip_prefix(prefix);
+        match text(&secret["type"]) {
+            TOKEN_SECRET_TYPE => Some((Self::TokenSecret, path)),
+            credential::SECRET_TYPE => Some((Self::Kubeconfig, id(credential::SECRET_PREFIX)?)),
+            bootstrap_token::TYPE => Some((Self::NodeToken, id(bootstrap_token::NAME_PREFIX)?)),
+            _ => None,
+        }
+    }
+}
+
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(super) struct Entry {
@@ -55,11 +74,25 @@ pub(super) struct Entry {
     /// When its object was first found missing.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub missed: Option<Timestamp>,
+    /// The stamp of the account's last revocation that came before it, or that it has outlasted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub since: Option<Timestamp>,
 }
 
 impl Entry {
     pub fn read(state: &Snapshot, key: &[u8]) -> Option<Self> {
         serde_json::from_slice(&state.get(key)?.value).ok()
+    }
+
+    /// Also answers for a Secret that has no entry, from its name and its annotation.
+    pub fn find(state: &Snapshot, key: &[u8]) -> Option<Self> {
+        Self::read(state, key).or_else(|| {
+            let object = std::str::from_utf8(key).ok()?.strip_prefix(ledger::PREFIX)?;
+            let secret = object_at(state, object);
+            let (kind, id) = Kind::of_secret(object.strip_prefix("/registry/core/secrets/")?, &secret)?;
+            let creators = annotations::CREATED_BY.get(&secret).filter(|_| kind != Kind::TokenSecret).unwrap_or_default();
+            Some(Self { kind, id: id.to_owned(), creators, object: Some(object.to_owned()), ..Self::default() })
+        })
     }
 
     /// Stores it, on condition that the key has not changed since `state`.
@@ -101,6 +134,15 @@ pub(super) fn account_of(state: &Snapshot, secret: &Value) -> Option<String> {
     let (namespace, name) = (&secret["metadata"]["namespace"], &secret["metadata"]["annotations"]["kubernetes.io/service-account.name"]);
     let account = object_at(state, &format!("/registry/core/serviceaccounts/{}/{}", text(namespace), text(name)));
     account["metadata"]["uid"].as_str().map(str::to_owned)
+}
+
+/// The text under one key of a Secret.
+pub(super) fn data(secret: &Value, key: &str) -> Option<String> {
+    base64_text(&secret["data"][key])
+}
+
+pub(super) fn base64_text(field: &Value) -> Option<String> {
+    String::from_utf8(STANDARD.decode(field.as_str()?).ok()?).ok()
 }
 
 pub(super) fn text(value: &Value) -> &str {

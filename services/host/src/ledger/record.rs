@@ -2,22 +2,21 @@
 
 use std::collections::HashSet;
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use serde_json::{Value, json};
 use wheelhouse_access::Answer;
 use wheelhouse_access::audit::Receipt;
-use wheelhouse_access::authn::{credential, token_digest};
+use wheelhouse_access::authn::token_digest;
 use wheelhouse_apiserver::security::ledger::{self, Author};
 use wheelhouse_base::Timestamp;
-use wheelhouse_kinds::core::secret::bootstrap_token;
+use wheelhouse_kinds::core::secret::account_token::withdrawal_key;
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::command::prefix_end;
 use wheelhouse_mvcc::{Op, Snapshot, Txn};
 use wheelhouse_pki::{CertificateInfo, CertificateRequest, certificates_from_pem};
 
-use super::entry::{Entry, Kind, TOKEN_SECRET_TYPE, account_of, admits_anonymous, decode, object_at, require_unchanged, subjects, text};
+use super::entry::{Entry, Kind, account_of, admits_anonymous, base64_text, below, decode, object_at, require_unchanged, subjects, text};
+use super::revocations::Revocations;
 
 const CLIENT_SIGNER: &str = "kubernetes.io/kube-apiserver-client";
 const KUBELET_SIGNER: &str = "kubernetes.io/kube-apiserver-client-kubelet";
@@ -38,11 +37,15 @@ const BINDING_RETENTION_SECONDS: i64 = 31 * 86_400;
 /// The same for what gives access by itself. It is rarer, and outlasts an archive that keeps a year.
 const ACCESS_RETENTION_SECONDS: i64 = 400 * 86_400;
 
+/// Entries of tokens that the deletion of their service account marks. One is for a creator and an hour.
+const MAX_WITHDRAWN: usize = 1000;
+
 const HOUR: i64 = 3600;
 
 /// Adds one request's entries to its transaction.
 pub(super) struct Recorder<'a> {
     pub state: &'a Snapshot,
+    pub revocations: Revocations<'a>,
     pub now: Timestamp,
     pub txn: &'a mut Txn,
 }
@@ -55,25 +58,20 @@ impl Recorder<'_> {
         let ["", "registry", group, plural, name] = path[..] else { return Ok(None) };
         let (new, old) = (decode(value), object_at(self.state, &key));
         let creators = self.creators_of(author)?;
-        let entry = |kind, id: &str| Entry { kind, id: id.to_owned(), creators: creators.clone(), object: Some(key.to_string()), ..Entry::default() };
+        let since = self.revocations.stamp();
+        let entry =
+            |kind, id: &str| Entry { kind, id: id.to_owned(), creators: creators.clone(), object: Some(key.to_string()), since, ..Entry::default() };
         match (group, plural) {
-            ("core", "secrets") if old.is_null() || old["data"] != new["data"] => {
-                let id = |prefix: &str| name.strip_prefix("kube-system/").and_then(|name| name.strip_prefix(prefix));
-                let secret = match text(&new["type"]) {
-                    TOKEN_SECRET_TYPE => {
-                        let is_revoked = self.token_secret(author, &entry_key, entry(Kind::TokenSecret, name), &new, old.is_null());
-                        if is_revoked {
-                            return Ok(Some(format!("the token of Secret {name} was revoked, and stays invalid; give the Secret another name")));
-                        }
-                        None
+            ("core", "secrets") if old.is_null() || old["data"] != new["data"] => match Kind::of_secret(name, &new) {
+                Some((Kind::TokenSecret, id)) => {
+                    self.replace_token(&old, &new);
+                    if self.token_secret(author, &entry_key, entry(Kind::TokenSecret, id), &new, old.is_null()) {
+                        return Ok(Some(format!("the token of Secret {name} was revoked, and stays invalid; give the Secret another name")));
                     }
-                    credential::SECRET_TYPE => id(credential::SECRET_PREFIX).map(|id| entry(Kind::Kubeconfig, id)),
-                    _ => id(bootstrap_token::NAME_PREFIX).map(|id| entry(Kind::NodeToken, id)),
-                };
-                if let Some(secret) = secret {
-                    self.attribute(&entry_key, secret, old.is_null());
                 }
-            }
+                Some((kind, id)) => self.attribute(&entry_key, entry(kind, id), old.is_null()),
+                None => {}
+            },
             ("rbac.authorization.k8s.io", _) => {
                 let id = format!("{plural}/{name}");
                 let known: HashSet<&Value> = subjects(&old).iter().collect();
@@ -82,10 +80,10 @@ impl Recorder<'_> {
                 }
                 if admits_anonymous(&new) && !admits_anonymous(&old) {
                     let key = Bytes::from([&entry_key[..], &b"/anonymous"[..]].concat());
-                    self.attribute(&key, entry(Kind::Anonymous, &id), !author.is_restore);
-                    if author.is_restore && ledger::is_revoked(self.state, &key) {
-                        return Ok(Some(format!("{id} gives anonymous users access that was revoked; repeat `wheelhouse member remove --revoke`")));
+                    if author.is_restore && self.known(&key).is_some_and(|known| known.revoked) {
+                        return Err(Status::plain(format!("{id} gave anonymous users access that was revoked; to grant that again, apply it")).into());
                     }
+                    self.attribute(&key, entry(Kind::Anonymous, &id), !author.is_restore);
                 }
             }
             ("certificates.k8s.io", _) if [CLIENT_SIGNER, KUBELET_SIGNER].contains(&text(&new["spec"]["signerName"])) => {
@@ -101,6 +99,46 @@ impl Recorder<'_> {
         Ok(None)
     }
 
+    /// For the deletion of a token Secret or a ServiceAccount. That is how users revoke tokens, unless the whole namespace goes.
+    pub fn deletion(&mut self, key: &str) {
+        let path: Vec<&str> = key.splitn(6, '/').collect();
+        let ["", "registry", "core", plural, namespace, name] = path[..] else { return };
+        if object_at(self.state, &format!("/registry/core/namespaces/{namespace}"))["metadata"]["deletionTimestamp"].is_string() {
+            return;
+        }
+        if plural == "secrets" {
+            return self.replace_token(&object_at(self.state, key), &Value::Null);
+        }
+        let id = format!("{namespace}/{name}");
+        let tokens =
+            below(self.state, &format!("{}/tokens/", ledger::PREFIX)).filter_map(|record| Some((record, Entry::read(self.state, &record.key)?)));
+        for (record, entry) in tokens.filter(|(_, entry)| entry.id == id && !entry.revoked).take(MAX_WITHDRAWN) {
+            Entry { revoked: true, ..entry }.put(&record.key, self.state, self.txn);
+        }
+    }
+
+    /// Marks the old token as withdrawn, and the new one as not: its deletion may just have been undone.
+    fn replace_token(&mut self, old: &Value, new: &Value) {
+        let [old, new] = [old, new].map(|secret| withdrawal_key(secret).map(Bytes::from));
+        if old == new {
+            return;
+        }
+        if let Some(new) = new.filter(|key| self.state.get(key).is_some()) {
+            *self.txn = std::mem::take(self.txn).delete(new);
+        }
+        if let Some(old) = old {
+            let expires = Some(Timestamp::from_secs(self.now.as_secs() + ACCESS_RETENTION_SECONDS));
+            Entry { revoked: true, expires, ..Entry::default() }.put(&old, self.state, self.txn);
+            self.prune(&old);
+        }
+    }
+
+    /// The entry at `key`, once it has been checked against all of the account's revocations.
+    fn known(&self, key: &[u8]) -> Option<Entry> {
+        let entry = Entry::read(self.state, key)?;
+        Some(Entry { revoked: self.revocations.has_ended(&entry, self.state), since: self.revocations.stamp(), ..entry })
+    }
+
     /// For a TokenRequest. Returns the token's `jti`, whose second half is `random`.
     pub fn token(&mut self, author: &Author, namespace: &str, account: &str, spec: &Value, random: u64) -> Answer<Option<String>> {
         let creators = self.creators_of(author)?;
@@ -114,7 +152,8 @@ impl Recorder<'_> {
         };
         // Two minutes cover the request's own duration, and the leeway of a token's expiry.
         let expires = Timestamp::from_secs(((self.now.as_secs() + seconds + 120) / HOUR + 1) * HOUR);
-        let entry = Entry { id: format!("{namespace}/{account}"), creators, expires: Some(expires), ..Entry::default() };
+        let entry =
+            Entry { id: format!("{namespace}/{account}"), creators, expires: Some(expires), since: self.revocations.stamp(), ..Entry::default() };
         // A member who was removed and added again must not get the revoked entry.
         let mut candidates = (0..u32::MAX).filter_map(|generation| {
             let mut bytes = [0; 16];
@@ -135,26 +174,27 @@ impl Recorder<'_> {
     /// during a revocation creates nothing.
     fn creators_of(&mut self, author: &Author) -> Answer<Vec<String>> {
         let user = &author.user;
-        let secret = credential::secret_name(&user.name).map(|name| format!("/registry/core/secrets/kube-system/{name}"));
-        let kubeconfig = secret.as_ref().map(|key| ledger::key_of_object(key.as_bytes()));
+        let kubeconfig = ledger::key_of_kubeconfig(&user.name);
         for key in author.entry.iter().chain(&kubeconfig) {
             require_unchanged(key, self.state, self.txn);
-            if let Some(entry) = Entry::read(self.state, key) {
+            if let Some(entry) = self.known(key) {
                 return if entry.revoked { Err(Status::unauthorized().into()) } else { Ok(entry.creators) };
             }
         }
-        if let Some(secret) = secret {
+        if let Some(key) = kubeconfig {
             // A kubeconfig that is older than the ledger.
-            self.state.get(secret.as_bytes()).ok_or_else(Status::unauthorized)?;
+            Entry::find(self.state, &key).ok_or_else(Status::unauthorized)?;
             return Ok(user.groups.iter().filter_map(|group| group.strip_prefix(Receipt::ISSUED_BY_GROUP)).map(str::to_owned).collect());
         }
         let is_machine = user.name.starts_with("system:") || user.name.starts_with("wheelhouse:");
-        Ok(if is_machine { Vec::new() } else { merged(vec![user.name.clone()], author.creators.clone()) })
+        let named =
+            || merged(vec![user.name.clone()], [author.creators.clone(), self.revocations.settings.spec.group_sources(&user.groups)].concat());
+        Ok(if is_machine { Vec::new() } else { named() })
     }
 
     /// A new object replaces the entry of a deleted namesake. A change or a restore adds its author.
     fn attribute(&mut self, key: &Bytes, mut entry: Entry, is_new: bool) {
-        let known = Entry::read(self.state, key);
+        let known = self.known(key);
         if entry.creators.is_empty() {
             if is_new && known.is_some() {
                 *self.txn = std::mem::take(self.txn).delete(key.clone());
@@ -169,8 +209,8 @@ impl Recorder<'_> {
 
     /// A certificate inherits its request's creators and revocation, and outlives the request.
     fn certificate(&mut self, request_key: &Bytes, request: &Value) -> Option<()> {
-        let entry = Entry::read(self.state, request_key)?;
-        let info = CertificateInfo::parse(certificates_from_pem(&pem(&request["status"]["certificate"])?).first()?).ok()?;
+        let entry = self.known(request_key)?;
+        let info = CertificateInfo::parse(certificates_from_pem(&base64_text(&request["status"]["certificate"])?).first()?).ok()?;
         let key = Some(ledger::key_of_certificate(&info)).filter(|key| self.state.get(key).is_none())?;
         require_unchanged(request_key, self.state, self.txn);
         let entry = Entry { kind: Kind::Certificate, id: info.subject.common_name, object: None, expires: Some(info.validity.not_after), ..entry };
@@ -180,7 +220,7 @@ impl Recorder<'_> {
     }
 
     /// Returns whether the token is revoked. A Secret of the same name for the same service account
-    /// gets the very same token again, so it keeps the entry. Restoring a token is not creating it.
+    /// may be given the very same token again, so it keeps the entry. Restoring a token is not creating it.
     fn token_secret(&mut self, author: &Author, own_key: &Bytes, mut entry: Entry, secret: &Value, is_new: bool) -> bool {
         entry.account_uid = account_of(self.state, secret);
         let returns = author.is_restore && secret["data"]["token"].is_string();
@@ -188,7 +228,7 @@ impl Recorder<'_> {
             entry.creators.clear();
         }
         let key = ledger::key_of_token_secret(self.state, own_key.clone(), entry.account_uid.as_deref().unwrap_or_default());
-        if let Some(known) = Entry::read(self.state, &key) {
+        if let Some(known) = self.known(&key) {
             let is_same_token = match (&known.account_uid, &entry.account_uid) {
                 (Some(then), now) => now.as_ref().is_none_or(|now| now == then),
                 (None, _) => returns || !is_new || known.revoked,
@@ -255,10 +295,6 @@ fn is_approved(request: &Value) -> bool {
 
 /// Only the kubelets' signer ensures that a certificate has no other group than the nodes'.
 fn node_of(request: &Value) -> Option<String> {
-    let pem = pem(&request["spec"]["request"]).filter(|_| request["spec"]["signerName"] == KUBELET_SIGNER)?;
+    let pem = base64_text(&request["spec"]["request"]).filter(|_| request["spec"]["signerName"] == KUBELET_SIGNER)?;
     CertificateRequest::parse_pem(&pem).ok()?.subject.common_name.strip_prefix("system:node:").map(str::to_owned)
-}
-
-fn pem(field: &Value) -> Option<String> {
-    String::from_utf8(STANDARD.decode(field.as_str()?).ok()?).ok()
 }

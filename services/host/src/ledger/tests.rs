@@ -1,8 +1,13 @@
 use std::time::Duration;
 
+use wheelhouse_access::authn::jwt::KeySet;
 use wheelhouse_apiserver::security::ledger;
 use wheelhouse_base::{ManualClock, Timestamp};
+use wheelhouse_kinds::core::secret::account_token::withdrawal_key;
+use wheelhouse_kinds::fleet::account_settings::ended::{Ended, secret_source};
 use wheelhouse_objects::stored;
+use wheelhouse_runtime::egress::issuers::KeyCache;
+use wheelhouse_runtime::egress::{Egress, Filter};
 use wheelhouse_store::MemoryStore;
 
 use super::*;
@@ -12,7 +17,9 @@ const ACCOUNT: &str = "/registry/core/serviceaccounts/web/robot";
 
 fn empty() -> (StoredLedger, Arc<ManualClock>) {
     let clock = Arc::new(ManualClock::at(Timestamp::from_secs(1_800_000_000)));
-    (StoredLedger { store: Arc::new(MemoryStore::default()), clock: clock.clone() }, clock)
+    let keys = KeyCache::new(Egress::new(Filter::from_flags(&[], &[]).unwrap()), KeySet::parse);
+    let (account, cluster) = (Arc::new(Account::new("tenant-a", Arc::new(keys))), (ClusterId::from_random(1), "shop".to_owned()));
+    (StoredLedger { store: Arc::new(MemoryStore::default()), clock: clock.clone(), account, cluster, server: Weak::new() }, clock)
 }
 
 fn author(name: &str, entry: Option<Bytes>) -> Author {
@@ -223,5 +230,79 @@ async fn restored_anonymous_access_keeps_its_creator() {
     let found = book.revoke("acme:ann").await;
     assert_eq!([&found["items"][0]["kind"], &found["kept"][0]["kind"]], ["anonymous access", "binding"]);
     book.delete(key).await;
-    assert!(book.restore(key, &binding).await.unwrap().contains("access that was revoked"));
+    let bob = Author { is_restore: true, ..author("acme:bob", None) };
+    let refused = book.record_write(&bob, key.as_bytes(), &stored::encode(&binding), &book.store.snapshot(), &mut Txn::default());
+    assert!(refused.unwrap_err().message.contains("access that was revoked"));
+}
+
+impl StoredLedger {
+    /// Records a revocation in the account, which the cluster has not applied.
+    fn end(&self, source: &str) {
+        let mut settings = AccountSettings::clone(&self.account.settings());
+        settings.spec.end(Ended::of(source.to_owned()), self.clock.now());
+        settings.metadata.resource_version = Some(settings.spec.ended.len().to_string());
+        self.account.update(&Arc::new(settings), self.clock.now());
+    }
+
+    async fn apply(&self) -> IssuedCredentials {
+        self.run(&Query::applying(Timestamp::default())).await.unwrap()
+    }
+}
+
+#[tokio::test]
+async fn the_accounts_revocation_counts_before_it_is_applied_and_not_for_later_tokens() {
+    let ((book, _), ann) = (empty(), author("acme:ann", None));
+    let before = book.token(&ann).await.unwrap().unwrap();
+    book.end("acme:ann");
+    let after = book.token(&ann).await.unwrap().unwrap();
+    let ended = || [&before, &after].map(|key| book.has_ended(&book.store.snapshot(), key));
+    assert_eq!(ended(), [true, false]);
+    assert_eq!(book.token(&author("system:serviceaccount:web:robot", Some(before.clone()))).await.unwrap_err().code, 401);
+    assert_eq!([book.apply().await.revoked.len(), book.apply().await.revoked.len()], [1, 0]);
+    assert!(ledger::is_revoked(&book.store.snapshot(), &before) && ended() == [true, false]);
+}
+
+#[tokio::test]
+async fn a_token_secret_that_a_pod_used_at_the_revocation_stays_when_the_pod_goes() {
+    let ((book, _), pod) = (empty(), "/registry/core/pods/web/app");
+    book.write("acme:ann", SECRET, &token_secret()).await;
+    let spec = json!({"volumes": [{"name": "token", "secret": {"secretName": "robot"}}]});
+    book.commit(Txn::default().put(pod, stored::encode(&json!({"metadata": {"name": "app"}, "spec": spec})))).await;
+    book.end("acme:ann");
+    assert_eq!(book.apply().await.kept.iter().map(ToString::to_string).collect::<Vec<_>>(), ["token Secret web/robot"]);
+    book.commit(Txn::default().delete(pod)).await;
+    assert!(!book.has_ended(&book.store.snapshot(), &ledger::key_of_object(SECRET.as_bytes())));
+}
+
+#[tokio::test]
+async fn a_kubeconfig_without_an_entry_ends_with_its_annotated_creator_or_by_its_name() {
+    let (book, _) = empty();
+    let keys = ["a", "b", "c"].map(|id| format!("/registry/core/secrets/kube-system/wheelhouse-credential-{id}"));
+    for (key, creators) in keys.iter().zip([r#"["key:old"]"#, "[]", r#"["key:other"]"#]) {
+        let metadata = json!({"annotations": {"fleet.wheelhouse.dev/created-by": creators}});
+        book.commit(Txn::default().put(key.clone(), stored::encode(&json!({"metadata": metadata, "type": "wheelhouse.dev/credential"})))).await;
+    }
+    book.end("key:old");
+    book.end(&secret_source(&book.cluster.0, "wheelhouse-credential-b"));
+    assert_eq!(keys.map(|key| book.has_ended(&book.store.snapshot(), &ledger::key_of_object(key.as_bytes()))), [true, true, false]);
+    assert_eq!(book.apply().await.items.iter().map(|item| &item.id).collect::<Vec<_>>(), ["a", "b"]);
+}
+
+#[tokio::test]
+async fn a_deletion_withdraws_tokens_unless_their_namespace_goes() {
+    for (namespace, withdraws) in [(json!({}), true), (json!({"deletionTimestamp": "2026-01-01T00:00:00Z"}), false)] {
+        let (book, _) = empty();
+        book.commit(Txn::default().put("/registry/core/namespaces/web", stored::encode(&json!({"metadata": namespace})))).await;
+        book.write("acme:ann", SECRET, &filled_secret()).await;
+        let token = book.token(&author("acme:ann", None)).await.unwrap().unwrap();
+        for key in [SECRET, ACCOUNT] {
+            let mut txn = Txn::default().delete(key);
+            book.record_deletion(key.as_bytes(), &book.store.snapshot(), &mut txn);
+            assert!(book.commit(txn).await);
+        }
+        let is_marked = || book.store.snapshot().get(withdrawal_key(&filled_secret()).unwrap().as_bytes()).is_some();
+        assert_eq!([is_marked(), ledger::is_revoked(&book.store.snapshot(), &token)], [withdraws; 2]);
+        book.restore(SECRET, &filled_secret()).await;
+        assert!(!is_marked(), "the deletion is undone");
+    }
 }

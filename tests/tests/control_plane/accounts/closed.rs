@@ -93,6 +93,8 @@ fn a_service_without_a_record_of_grants_leaves_accounts_the_providers_of_their_g
     service.operator().run(&["-n", "wheelhouse-system", "delete", "configmap", "provider-grants"]).ok();
     service.stop();
     service.up();
+    let record = ["-n", "wheelhouse-system", "get", "configmap", "provider-grants"];
+    until("the leader has created the record", SOON, || (service.operator().run(&record).code == 0).then_some(()));
     create_group(&third);
     service.stop();
     service.up();

@@ -62,6 +62,54 @@ fn a_removal_or_a_lower_role_names_the_access_that_remains() {
     assert_eq!(remove("admin").header("location"), "/members?done=member-removed");
 }
 
+#[test]
+fn the_console_asks_about_created_keys_and_a_keys_expiry_ends_its_tokens() {
+    let company = Company::start();
+    let account = company.account("acme");
+    let cluster = account.cluster("shop").https();
+    let [old, new] = [(); 2].map(|()| post(&account.api, "/v1/api-keys", &json!({})));
+    let with = |key: &Value| account.api.with_bearer(text(&key["key"]));
+    let [kept, ended] = [&old, &new].map(|creator| post(&with(creator), "/v1/api-keys", &json!({"description": "<ci>"})));
+    let console = Console::sign_in(&account.api);
+    for (key, created, choice) in [(&old, &kept, "keep"), (&new, &ended, "revoke")] {
+        let path = format!("/api-keys/{}/revoke", text(&key["id"]));
+        let asked = console.submit(&path, &[]);
+        assert!(asked.status == 409 && asked.body.contains(text(&created["id"])) && !asked.body.contains("<ci>"), "{asked:?}");
+        console.submit(&path, &[("keys", choice)]);
+    }
+    assert_eq!([&old, &kept, &new, &ended].map(|key| with(key).get("/v1/whoami").status), [401, 200, 401, 401]);
+
+    let brief = with(&post(&account.api, "/v1/api-keys", &json!({"ttlSeconds": 8})));
+    let holder = cluster.anonymous().with_bearer(&account.cluster_token(&brief, "shop"));
+    let request = json!({"spec": {"expirationSeconds": 365 * DAY}});
+    let token = cluster
+        .anonymous()
+        .with_bearer(text(&holder.post("/api/v1/namespaces/default/serviceaccounts/default/token", request).json()["status"]["token"]));
+    assert_eq!(token.get("/apis").status, 200);
+    until("the token ends with its key", SOON, || (token.get("/apis").status == 401).then_some(()));
+}
+
+#[test]
+fn the_last_owners_key_outlasts_its_creator_and_a_job_clones_what_it_cannot_change() {
+    let company = Company::start();
+    let account = company.account("acme");
+    account.cluster("golden");
+    let job = account.cli(&account.key("admin", &["pr-*"]));
+    let clone = || job.cli("cluster create pr-1 --from golden --wait=2m");
+    clone().assert_refused("golden");
+    account.tenant.cli("cluster settings golden cloneTargets=pr-*").ok();
+    clone().ok();
+    assert_eq!(job.cli("cluster delete golden --yes").code, 3);
+
+    let member = account.add_user("ann", "owner", &["*"]);
+    let ann = account.log_in("ann", &[]);
+    let key = account.api.with_bearer(text(&post(&ann, "/v1/api-keys", &json!({}))["key"]));
+    post(&ann, &format!("/v1/api-keys/{}/revoke", text(&account.api.get("/v1/whoami").json()["keyId"])), &json!({"keys": "revoke"}));
+    let removed = post(&ann, &format!("/v1/members/{member}/remove"), &json!({}));
+    assert!(text(&removed["kept"][0]["description"]).contains("last key of an owner"), "{removed}");
+    assert_eq!([&ann, &key].map(|caller| caller.get("/v1/whoami").status), [401, 200]);
+}
+
 fn post(caller: &Https, path: &str, body: &Value) -> Value {
     caller.send(&Request::new("POST", path.replace("{name}", "shop"), body.to_string())).json()
 }
@@ -110,7 +158,9 @@ fn one_command_revokes_what_stems_from_a_member(account: &Account, owners: &Kube
     let key_of = |creator: &Https| creator.with_bearer(text(&post(creator, "/v1/api-keys", &json!({}))["key"]));
     let first = key_of(&account.log_in("ann", &[]));
     let second = key_of(&first);
-    assert_eq!(first.send(&Request::new("DELETE", "/v1/whoami", "")).status, 204, "the chain loses a link");
+    let [first_id, second_id] = [&first, &second].map(|key| text(&key.get("/v1/whoami").json()["keyId"]).to_owned());
+    account.tenant.run(&["api-key", "revoke", &first_id]).assert_refused(&second_id);
+    account.tenant.run(&["api-key", "revoke", &first_id, "--keys", "keep"]).ok();
     let made = WAYS.map(|(path, seconds)| post(&second, path, &json!({"ttlSeconds": seconds})));
     assert!(made.iter().all(|credential| seconds_until(&credential["expiresAt"]) <= DAY));
 
@@ -120,9 +170,11 @@ fn one_command_revokes_what_stems_from_a_member(account: &Account, owners: &Kube
     let holders = [second.with_bearer(text(&made[0]["key"])), Kubectl::with_kubeconfig(file).https(), bearer(&made[2]), bearer(&made[3]), second];
     let statuses = || holders.each_ref().map(|holder| holder.get("/apis").status);
 
-    let removed = account.tenant.run(&["member", "remove", "--user", "acme:ann"]);
+    let removed = account.tenant.run(&["member", "remove", "--user", "acme:ann", "--keep-credentials"]);
     assert!(made[..3].iter().all(|credential| removed.err.contains(text(&credential["id"]))), "{removed:?}");
     assert_eq!(statuses(), [200; 5]);
+    let listed = account.tenant.run(&["member", "credentials"]).ok();
+    assert!(listed.lines().any(|line| line.starts_with(&second_id) && line.contains("(gone)")), "{listed}");
     account.add_user("ann", "owner", &["*"]);
     let revoke = || account.tenant.run(&["member", "remove", "--user", "acme:ann", "--revoke", "-o", "json"]);
     assert_eq!(revoke().json()["credentials"]["revoked"].as_array().map(Vec::len), Some(5), "a login, two keys, a kubeconfig and a node token");
@@ -142,7 +194,8 @@ fn one_button_does_and_a_closed_cluster_is_named(account: &Account) {
     let revoked = console.send(&Request::form("/credentials/revoke?user=acme:bob", &[("idempotency-key", token)]));
     assert!(console.get(revoked.header("location")).body.contains("Revoked 2 credentials."), "{revoked:?}");
     assert_eq!(account.api.with_bearer(text(&key["key"])).get("/v1/whoami").status, 401);
-    let incomplete = account.tenant.run(&["member", "remove", "--user", "acme:bob", "--revoke"]);
-    assert!(incomplete.code == 1 && incomplete.err.contains("does not allow your address"), "{incomplete:?}");
+    let key = post(&account.log_in("bob", &["sre"]), "/v1/api-keys", &json!({}));
+    let incomplete = account.cli(&account.api.with_bearer(text(&key["key"]))).run(&["member", "remove", "--user", "acme:bob", "--revoke"]);
+    assert!(incomplete.code == 1 && incomplete.err.contains("this request uses it"), "{incomplete:?}");
     assert!(incomplete.err.contains("provider acme: https://") && incomplete.err.contains("member acme:sre: owner on *"), "{incomplete:?}");
 }

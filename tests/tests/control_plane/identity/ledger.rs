@@ -26,7 +26,10 @@ pub(super) fn one_command_revokes_what_was_created_inside(account: &Account, own
 
     let key = login.with_bearer(text(&login.post("/v1/api-keys", json!({})).json()["key"]));
     let of_deleted_key = token(&bearer(&owner, &account.cluster_token(&key, "shop")));
-    assert_eq!(key.send(&Request::new("DELETE", "/v1/whoami", "")).status, 204);
+    assert_eq!(
+        key.post(format!("/v1/api-keys/{}/revoke", text(&key.get("/v1/whoami").json()["keyId"])), json!({"keepCredentials": true})).status,
+        200
+    );
     let in_disguise = token(&eve.adding_header("Impersonate-User: system:serviceaccount:default:deploy"));
     let secret = token_secret(&token(&eve), "spare");
     let admin = certificate(account, &secret, "backdoor", "wheelhouse:cluster-admins");
@@ -73,8 +76,7 @@ pub(super) fn one_command_revokes_what_was_created_inside(account: &Account, own
     assert_eq!([&renewed, &token_with(&renewed, &for_pod)].map(status), [200; 2]);
 
     account.tenant.run(&["cluster", "restore", "shop", "--at", &before, "--yes"]).ok();
-    until("the token Secret is back", SOON, || owner.get(format!("{DEFAULT}/secrets/spare")).body.contains("\"token\":").then_some(()));
-    until("the restore has revived no credential", SOON, || (hers.each_ref().map(status) == [401; 8]).then_some(()));
+    until("the restore has revived nothing", SOON, || (hers.each_ref().map(status) == [401; 8] && status(&owner.anonymous()) == 403).then_some(()));
     owners.run(&["delete", "node", "joined"]).ok();
     revoke();
     until("the deleted node is out", SOON, || ([&node, &renewed, &owner.anonymous()].map(status) == [401, 401, 403]).then_some(()));

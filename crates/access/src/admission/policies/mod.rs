@@ -16,6 +16,8 @@ mod mutating;
 mod parameters;
 mod validating;
 
+use std::sync::Arc;
+
 use serde_json::Value;
 use wheelhouse_cel::{Bindings, Budget, EvalError, Program, Value as Cel};
 
@@ -111,14 +113,14 @@ pub(super) fn conditions(of: &Value) -> Result<Vec<(String, Program)>, Failure> 
 }
 
 pub(super) fn has_mutating(lookups: &dyn Lookups) -> bool {
-    !lookups.list_fields(GROUP, "mutatingadmissionpolicies", "", &[]).is_empty()
+    !lookups.list_shared(GROUP, "mutatingadmissionpolicies").is_empty()
 }
 
 /// A policy that concerns the request, where its rules match, and its bindings that do.
 struct Concerned {
-    policy: Value,
+    policy: Arc<Value>,
     matched: Matched,
-    bindings: Vec<Value>,
+    bindings: Vec<Arc<Value>>,
 }
 
 /// A policy about policies, or about authentication and authorization, could lock everybody out.
@@ -146,12 +148,12 @@ fn concerned(request: &Request<'_>, object: Option<&Value>, lookups: &dyn Lookup
     if is_exempt(request) {
         return Vec::new();
     }
-    let policies = lookups.list(GROUP, plural, "");
+    let policies = lookups.list_shared(GROUP, plural);
     if policies.is_empty() {
         return Vec::new();
     }
     let singular = plural.trim_end_matches("policies");
-    let bindings = lookups.list(GROUP, &format!("{singular}policybindings"), "");
+    let bindings = lookups.list_shared(GROUP, &format!("{singular}policybindings"));
     let matching = policies.into_iter().filter_map(|policy| {
         let matched = matching::find(&policy["spec"]["matchConstraints"], request, object, lookups)?;
         Some((policy, matched))
@@ -159,11 +161,11 @@ fn concerned(request: &Request<'_>, object: Option<&Value>, lookups: &dyn Lookup
     matching
         .map(|(policy, matched)| {
             let name = text(&policy["metadata"], "name").to_owned();
-            let of_it = |binding: &&Value| {
+            let of_it = |binding: &&Arc<Value>| {
                 let resources = &binding["spec"]["matchResources"];
                 text(&binding["spec"], "policyName") == name && (resources.is_null() || matching::find(resources, request, object, lookups).is_some())
             };
-            let bindings: Vec<Value> = bindings.iter().filter(of_it).cloned().collect();
+            let bindings = bindings.iter().filter(of_it).cloned().collect();
             Concerned { policy, matched, bindings }
         })
         .filter(|concerned| !concerned.bindings.is_empty())

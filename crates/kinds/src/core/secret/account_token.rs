@@ -26,6 +26,21 @@ pub fn account_uid(secret: &Value) -> Option<&str> {
     secret["metadata"]["annotations"][UID_ANNOTATION].as_str().filter(|uid| !uid.is_empty())
 }
 
+/// The store's key that marks the Secret's token as withdrawn: it was replaced, or deleted by name and not with its namespace.
+/// A restore does not bring such a token back. The host's ledger of credentials writes the mark.
+pub fn withdrawal_key(secret: &Value) -> Option<String> {
+    let token = secret["data"]["token"].as_str().filter(|_| secret["type"] == types::SERVICE_ACCOUNT_TOKEN)?;
+    Some(format!("/wheelhouse/issued/withdrawn/{}", wheelhouse_pki::sha256_hex(token.as_bytes())))
+}
+
+/// Gives a past Secret the token of its `live` namesake if that is for the same account, and otherwise leaves it to the controller.
+pub fn replace_token(past: &mut Value, live: &Value) {
+    match live["data"].get("token").filter(|_| account_uid(live) == account_uid(past) && account_name(live).is_some()) {
+        Some(token) => past["data"]["token"] = token.clone(),
+        None => crate::framework::backup::remove(past, "/data", &["token"]),
+    }
+}
+
 /// Whether the account lists the Secret in `secrets`. Kubernetes takes that to mean that a release before 1.24 generated it.
 pub fn is_listed(account: &Value, secret: &str) -> bool {
     account["secrets"].as_array().is_some_and(|references| references.iter().any(|reference| reference["name"] == secret))

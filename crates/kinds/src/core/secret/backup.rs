@@ -6,7 +6,7 @@ use serde_json::Value;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::object::{Object, ObjectMeta};
 
-use super::account_token::{LAST_USED_LABEL, NAME_ANNOTATION, UID_ANNOTATION, account_name, account_uid};
+use super::account_token::{LAST_USED_LABEL, NAME_ANNOTATION, UID_ANNOTATION, account_name, account_uid, replace_token, withdrawal_key};
 use super::{bootstrap_token, types};
 use crate::core::serviceaccount::ServiceAccountKind;
 use crate::framework::backup::{Backup, Meaning, Rank, remove};
@@ -48,7 +48,7 @@ fn remove_token(secret: &mut Value) {
 fn resolve_account(secret: &mut Value, live: Option<&Value>, now: &dyn Present) -> ApiResult<Option<String>> {
     let Some(name) = account_name(secret) else { return Ok(None) };
     if now.is_assumed(&ServiceAccountKind::INFO, secret.namespace(), name) {
-        return Ok(None);
+        return Ok(drop_withdrawn_token(secret, now));
     }
     let Some(account) = now.get(&ServiceAccountKind::INFO, secret.namespace(), name) else {
         return Err(Status::plain(format!("its ServiceAccount {name:?} does not exist; restore that too")).into());
@@ -69,13 +69,20 @@ fn resolve_account(secret: &mut Value, live: Option<&Value>, now: &dyn Present) 
         return Ok(differs.then(|| "it keeps its present token".to_owned()));
     }
     if account_uid(secret).is_none_or(|uid| uid == account.uid()) {
-        return Ok(None);
+        return Ok(drop_withdrawn_token(secret, now));
     }
     secret["metadata"]["annotations"][UID_ANNOTATION] = account.uid().into();
     if let Some(data) = secret.get_mut("data").and_then(Value::as_object_mut) {
         data.remove("token");
     }
     Ok(Some("its ServiceAccount has a new uid, so it gets a new token".to_owned()))
+}
+
+/// Only the undo of its deletion brings a withdrawn token back.
+fn drop_withdrawn_token(secret: &mut Value, now: &dyn Present) -> Option<String> {
+    withdrawal_key(secret).filter(|key| now.is_reserved(key) && !now.is_undo())?;
+    replace_token(secret, &Value::Null);
+    Some("its token was deleted, so it gets a new one".to_owned())
 }
 
 /// kubeadm's tokens move with the cluster's CA, because machines that are yet to start may hold them.

@@ -3,6 +3,7 @@
 //! A provider says who someone is, and a member gives a user or a group a role. The tenant API and the replicas look the role up at each request.
 //! The object is in no cluster's store, so a cluster's admin cannot edit it, a restore does not undo it, and a change wakes no cluster.
 
+pub mod ended;
 mod provider;
 mod schema;
 #[cfg(test)]
@@ -68,6 +69,9 @@ pub struct AccountSettingsSpec {
     /// Keys whose cluster tokens may not have expired yet. The fleet deletes these keys, and drops the entries after [`REVOKED_FOR`].
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub revoked: Vec<Revoked>,
+    /// The revocations that end credentials in clusters, the oldest first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub ended: Vec<ended::Ended>,
 }
 
 /// A grant for one user or one group. The name starts with `<provider>:`.
@@ -79,6 +83,9 @@ pub struct Member {
     pub group: String,
     #[serde(flatten)]
     pub grant: Grant,
+    /// The [stamp](AccountSettingsSpec::last_stamp) of the last revocation before it was added.
+    #[serde(default, rename = "addedAfter", skip_serializing_if = "Option::is_none")]
+    pub added_after: Option<Timestamp>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

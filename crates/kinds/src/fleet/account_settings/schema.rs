@@ -5,12 +5,22 @@ use wheelhouse_schema::Schema;
 use crate::fleet::schema::{atomic_list, boolean, int, object, string, structure, time};
 
 pub(super) fn schema() -> Schema {
-    let member = structure([("user", string()), ("group", string()), ("role", string()), ("clusters", atomic_list(string()))]);
+    let member = structure([("user", string()), ("group", string()), ("role", string()), ("clusters", atomic_list(string())), ("addedAfter", int())]);
+    let ended = structure([
+        ("source", string()),
+        ("at", int()),
+        ("role", structure([("role", string()), ("clusters", atomic_list(string()))])),
+        ("groups", atomic_list(string())),
+        ("except", atomic_list(string())),
+        ("keeps", boolean()),
+        ("until", int()),
+    ]);
     let spec = structure([
         ("providers", atomic_list(provider())),
         ("members", atomic_list(member)),
         ("maxCredentialDays", int()),
         ("revoked", atomic_list(structure([("key", string()), ("at", time())]))),
+        ("ended", atomic_list(ended)),
     ]);
     object(spec, None)
 }

@@ -95,6 +95,12 @@ impl ApiKey {
         self.expires_at().is_some_and(|at| at <= now)
     }
 
+    /// The keys and the user that it stems from. A login stems from its user, and a key of an older build names at most its creator.
+    pub fn creators(&self) -> Vec<String> {
+        let named = || [&self.spec.user, &self.spec.created_by].into_iter().filter(|name| !name.is_empty()).cloned().collect();
+        super::annotations::CREATED_BY.get(&self.metadata).filter(|chain| !chain.is_empty()).unwrap_or_else(named)
+    }
+
     /// The value of [`SCOPE_LABEL`].
     pub fn scope(&self) -> Option<&str> {
         self.metadata.labels.as_ref()?.get(SCOPE_LABEL).map(String::as_str)

@@ -58,7 +58,7 @@ impl Resource for ApiKeyResource {
 
     fn schema() -> Schema {
         Schema::new(
-            "Manages an API key of the account. After an import, `key` is null.",
+            "Manages an API key of the account. Destroying it ends the kubeconfigs and tokens that it created, and fails while keys that it created exist. After an import, `key` is null.",
             vec![
                 Attribute::text("description", "Free-form description of at most 256 characters.")
                     .default("")

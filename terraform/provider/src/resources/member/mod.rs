@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use wheelhouse_kinds::fleet::Role;
 use wheelhouse_kinds::fleet::account_settings::member_name;
 use wheelhouse_kinds::fleet::role::{EVERY_CLUSTER, pattern as cluster_pattern};
-use wheelhouse_tenant_types::{self as types, MemberRequest};
+use wheelhouse_tenant_types::{self as types, IssuedCredentials, MemberRequest, Revocation};
 
 use crate::framework::validate::invalid;
 use crate::framework::{Attribute, Change, Check, Context, Diagnostic, Failure, Kind, Path, Resource, Schema, Value};
@@ -62,14 +62,11 @@ async fn find(cx: &Context, id: &str) -> Result<Option<types::Member>, Vec<Diagn
     Ok(list(cx, "members", || cx.api.members()).await?.into_iter().find(|member| member.id == id))
 }
 
-/// Does not revoke them, because a change of role destroys a member too.
-async fn name_credentials(cx: &Context, user: Option<String>) {
-    let Some(user) = user else { return };
-    let Ok(found) = cx.api.credentials(Some(&user)).await else { return };
-    let names: Vec<String> = found.items.iter().filter(|credential| credential.kind != "login").map(ToString::to_string).collect();
-    if !names.is_empty() {
-        let detail = format!("{}. If they are leaving, run `wheelhouse member remove --revoke --user '{user}'`.", names.join(", "));
-        cx.warn(Diagnostic::warning(format!("Credentials that {user} created stay valid"), detail));
+/// Names what has ended with the member, because a change of role destroys one too.
+fn name_credentials(cx: &Context, found: &IssuedCredentials) {
+    if !found.revoked.is_empty() {
+        let names: Vec<String> = found.revoked.iter().map(ToString::to_string).collect();
+        cx.warn(Diagnostic::warning("Credentials that needed the member's role are revoked", format!("{}.", names.join(", "))));
     }
 }
 
@@ -81,7 +78,7 @@ impl Resource for MemberResource {
 
     fn schema() -> Schema {
         Schema::new(
-            "Gives a user or a group a role. With `create_before_destroy`, a change does not interrupt their sessions.",
+            "Gives a user or a group a role. With `create_before_destroy`, a change ends none of their sessions, keys, kubeconfigs and tokens that the new role covers.",
             vec![
                 Attribute::text("user", "The provider's `prefix` and the user's name. Set this or `group`.").replaces().check(NAME),
                 Attribute::text("group", "The provider's `prefix` and the group's name.").replaces().check(NAME),
@@ -137,9 +134,8 @@ impl Resource for MemberResource {
 
     async fn delete(cx: &Context, state: Member) -> Result<(), Failure<Member>> {
         let id = state.id.unwrap_or_default();
-        remove(cx, LONG, "Failed to remove the member", || cx.api.remove_member(&id)).await?;
-        name_credentials(cx, state.user).await;
-        Ok(())
+        let removal = || async { cx.api.remove_member(&id, &Revocation::default()).await.map(|found| name_credentials(cx, &found)) };
+        Ok(remove(cx, LONG, "Failed to remove the member", removal).await?)
     }
 
     async fn list(cx: &Context, _: &Value) -> Result<Vec<Member>, Vec<Diagnostic>> {

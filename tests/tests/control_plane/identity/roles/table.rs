@@ -17,10 +17,13 @@ const REST: &str = "
     GET              /v1/api-keys                                auditor account
     POST,DELETE      /v1/api-keys                                owner   account
     DELETE           /v1/api-keys/{id}                           owner   account
+    POST             /v1/api-keys/{id}/revoke                    owner   account
+    POST             /v1/api-keys/revoke                         owner   account
     GET              /v1/notifications                           viewer  any
     GET              /v1/members                                 auditor account
     POST             /v1/members                                 owner   account
     DELETE           /v1/members/{id}                            owner   account
+    POST             /v1/members/{id}/remove                     owner   account
     GET              /v1/credentials                             owner   account
     POST             /v1/credentials/revoke                      owner   account
     GET              /v1/settings                                auditor account

@@ -154,6 +154,7 @@ pub async fn restore(request: &Request<'_>) -> Answer<Reply> {
     let mut restorer = Restorer {
         request,
         undo: &undo,
+        is_undo: writes.is_some(),
         claims,
         files,
         replace: options.replace,
@@ -222,6 +223,7 @@ struct Restorer<'a> {
     request: &'a Request<'a>,
     /// Empty unless one request is undone.
     undo: &'a undo::Plan,
+    is_undo: bool,
     claims: data::Claims,
     files: refill::Files<'a>,
     replace: bool,

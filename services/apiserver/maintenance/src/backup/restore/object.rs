@@ -307,6 +307,10 @@ impl Present for Attempt<'_> {
         self.snapshot.get(key.as_bytes()).is_some()
     }
 
+    fn is_undo(&self) -> bool {
+        self.restorer.is_undo
+    }
+
     fn may_replace(&self) -> bool {
         self.restorer.replace
     }
