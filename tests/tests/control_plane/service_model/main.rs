@@ -11,6 +11,7 @@
 
 mod checks;
 mod contents;
+mod credentials;
 mod delivered;
 mod disasters;
 mod failures;

@@ -5,14 +5,14 @@ use wheelhouse_tests::until;
 use super::plan::Step;
 use super::world::{LIMIT, World};
 
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Stopped {
     Suspended,
     Deleted,
 }
 
 impl Stopped {
-    fn way_back(self, name: &str) -> [&str; 3] {
+    pub fn way_back(self, name: &str) -> [&str; 3] {
         ["cluster", if self == Self::Suspended { "resume" } else { "undelete" }, name]
     }
 }
