@@ -1,27 +1,24 @@
-//! A tenant's API keys.
-//!
-//! A key's cluster tokens outlive its object, so a revocation first lists the key in the account's settings, which the replicas follow.
+//! Creates and lists a tenant's API keys. `credentials::revocation` ends them.
 
 use std::time::Duration;
 
 use axum::Json;
-use axum::extract::{Path, Query, State};
+use axum::extract::{Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use serde_json::{Value, json};
 use wheelhouse_client::ClientError;
 use wheelhouse_kinds::fleet::account_settings::ended::key_source;
-use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, MAX_CREDENTIAL_DAYS, MAX_REVOKED};
+use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, MAX_CREDENTIAL_DAYS};
 use wheelhouse_kinds::fleet::annotations::{CREATED_BY, MAX_CLUSTER_TTL};
 use wheelhouse_kinds::fleet::api_key::{ApiKeySpec, KUBERNETES_SCOPE, ROLE_SCOPE, SCOPE_LABEL};
 use wheelhouse_kinds::fleet::{ApiKey, Grant, Object, Role, tenant_namespace};
 use wheelhouse_kinds::time::{api_time, timestamp};
 use wheelhouse_tenant_types::parse::ROLE_KEY_PREFIX;
-use wheelhouse_tenant_types::{ApiKey as PublicKey, ApiKeyRequest, Items, NewApiKey, Revocation, Scope, UserQuery};
+use wheelhouse_tenant_types::{ApiKey as PublicKey, ApiKeyRequest, Items, NewApiKey, Scope};
 
 use crate::accounts::account_settings;
-use crate::accounts::stored_keys::{delete, public};
+use crate::accounts::stored_keys::public;
 use crate::auth::{Caller, NewKey, lineage, settings_of};
-use crate::credentials::revocation::{self, Subject};
 use crate::draw::Draw;
 use crate::idempotency::Idempotency;
 use crate::pages::{Page, Sent, page};
@@ -33,9 +30,6 @@ use crate::time_to_live;
 const WHAT: &str = "API key";
 
 const MAX_TTL_SECONDS: u64 = MAX_CREDENTIAL_DAYS as u64 * 86_400;
-
-/// Beyond this many revoked keys, a logout is not recorded. Any member can log in and out, and must not fill the list for the owners.
-const MAX_REVOKED_FOR_LOGOUT: usize = MAX_REVOKED / 10;
 
 /// The object that a key is stored as.
 pub fn object(tenant: &str, key: &NewKey, description: &str) -> ApiKey {
@@ -120,26 +114,6 @@ pub async fn all(caller: &Caller, query: &Page) -> Result<Items<PublicKey>, Prob
     Ok(page(&list, |item| serde_json::from_value(item.clone()).ok().map(|key| public(&key))))
 }
 
-/// Revokes the caller's own key. A login that logs out ends nothing that it has created.
-pub async fn end(app: &App, caller: &Caller) -> Result<(), Problem> {
-    let id = &caller.key().id;
-    if !caller.stored_key().is_login() {
-        return revocation::revoke(app, caller, Subject::Key(id), &Revocation::default()).await.map(drop);
-    }
-    let revoke = |settings: &mut AccountSettingsSpec| {
-        if settings.revoked.len() < MAX_REVOKED_FOR_LOGOUT {
-            settings.revoke(id, app.clock.now());
-        }
-        Ok(())
-    };
-    match account_settings::update(app, caller, revoke).await {
-        // A login ends even if the account may not write its settings now.
-        Err(problem) if problem.status != StatusCode::TOO_MANY_REQUESTS => return Err(problem),
-        _ => record::difference("keys", &[id], &Value::Null),
-    }
-    delete(caller, id).await
-}
-
 /// What an `Idempotency-Key` is scoped to. Keys with different rights must never share a secret: a revoked viewer would know an owner's.
 fn secret_scope(request: &ApiKeyRequest) -> String {
     let kind = if request.scope == Scope::Account { "API key" } else { "scoped API key" };
@@ -161,17 +135,6 @@ pub async fn create(State(app): State<App>, caller: Caller, headers: HeaderMap, 
 /// `GET /v1/api-keys`
 pub async fn list(caller: Caller, Query(query): Query<Page>) -> Result<Json<Items<PublicKey>>, Problem> {
     all(&caller, &query).await.map(Json)
-}
-
-pub async fn revoke(State(app): State<App>, caller: Caller, Path(id): Path<String>) -> Result<StatusCode, Problem> {
-    revocation::revoke(&app, &caller, Subject::Key(&id), &Revocation::default()).await?;
-    Ok(StatusCode::NO_CONTENT)
-}
-
-/// `DELETE /v1/api-keys?user=`
-pub async fn revoke_logins(State(app): State<App>, caller: Caller, Query(query): Query<UserQuery>) -> Result<StatusCode, Problem> {
-    revocation::revoke(&app, &caller, Subject::Logins(&query.user), &Revocation::default()).await?;
-    Ok(StatusCode::NO_CONTENT)
 }
 
 #[cfg(test)]

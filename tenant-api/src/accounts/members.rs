@@ -1,18 +1,17 @@
 //! Members, and the account's settings: its limit on the life of credentials, and its clusters' default time to live.
 
 use axum::Json;
-use axum::extract::{Path, Query, State};
+use axum::extract::{Query, State};
 use axum::http::StatusCode;
 use wheelhouse_client::ListOptions;
 use wheelhouse_kinds::fleet;
 use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, MAX_MEMBERS, Member as Stored};
 use wheelhouse_kinds::fleet::annotations::DEFAULT_CLUSTER_TTL;
-use wheelhouse_tenant_types::{Items, Member, MemberRequest, Revocation, Settings, SettingsPatch};
+use wheelhouse_tenant_types::{Items, Member, MemberRequest, Settings, SettingsPatch};
 
 use crate::accounts::remaining_access::Access;
 use crate::accounts::{account_settings, stored_keys};
 use crate::auth::{Caller, settings_of};
-use crate::credentials::revocation::{self, Subject};
 use crate::pages::{Page, Sent};
 use crate::problem::Problem;
 use crate::state::App;
@@ -72,11 +71,6 @@ pub async fn list(State(app): State<App>, caller: Caller, Query(query): Query<Pa
     let mut members: Vec<Member> = settings_of(&app, caller.id()).await?.spec.members.iter().map(Member::of).collect();
     members.sort_by(|a, b| a.id.cmp(&b.id));
     query.cut(members, |member| &member.id).map(Json)
-}
-
-/// `DELETE /v1/members/{id}`
-pub async fn delete(State(app): State<App>, caller: Caller, Path(id): Path<String>) -> Result<StatusCode, Problem> {
-    revocation::revoke(&app, &caller, Subject::Member(&id), &Revocation::default()).await.map(|_| StatusCode::NO_CONTENT)
 }
 
 /// `GET /v1/settings`

@@ -1,4 +1,4 @@
-//! Finds, shows and deletes an account's `ApiKey` objects. Only the account's settings revoke a key's cluster tokens; see `api_keys`.
+//! Finds, shows and deletes an account's `ApiKey` objects. Only the account's settings revoke a key's cluster tokens; see `credentials::revocation`.
 
 use wheelhouse_client::{Api, ListOptions};
 use wheelhouse_kinds::fleet::ApiKey;

@@ -13,8 +13,8 @@ use super::form::{Submitted, stale, token};
 use super::layout::{Shell, page_with};
 use super::parts::{Field, done, field, hidden, trouble};
 use super::session::{Holder, Session, SessionCookie, Visit, begin_once, end};
-use crate::api_keys;
 use crate::auth::Caller;
+use crate::credentials::logins;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -118,7 +118,7 @@ pub async fn sign_out(State(app): State<App>, form: Submitted<SessionCookie, Not
     let ended = async {
         let caller = Caller::of(&app, &form.holder.key).await?;
         if caller.stored_key().is_login() {
-            let Err(problem) = api_keys::end(&app, &caller).await else { return Ok(()) };
+            let Err(problem) = logins::end(&app, &caller).await else { return Ok(()) };
             tracing::warn!(key = %caller.key().id, reason = %problem.detail, "failed to revoke a login at sign-out");
         }
         end(&app, &caller, form.holder.id()).await

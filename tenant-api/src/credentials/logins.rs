@@ -9,12 +9,15 @@ use serde_json::Value;
 use wheelhouse_base::Timestamp;
 use wheelhouse_client::{Api, ListOptions};
 use wheelhouse_kinds::fleet;
+use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, MAX_REVOKED};
 use wheelhouse_kinds::fleet::api_key::{MAX_LOGINS, MAX_LOGINS_PER_USER};
 use wheelhouse_kinds::time::api_time;
-use wheelhouse_tenant_types::{Grant, Identity};
+use wheelhouse_tenant_types::{Grant, Identity, Revocation};
 
-use crate::accounts::stored_keys::of_user;
-use crate::api_keys::{self, object};
+use super::revocation::{self, Subject};
+use crate::accounts::account_settings;
+use crate::accounts::stored_keys::{self, of_user};
+use crate::api_keys::object;
 use crate::auth::{Caller, NewKey, impersonate, settings_of};
 use crate::credentials::time_text;
 use crate::draw::Draw;
@@ -26,6 +29,9 @@ const WHAT: &str = "login";
 
 /// A refusal travels in a URL. A trial login shows all groups.
 const NAMED_GROUPS: usize = 10;
+
+/// Beyond this many revoked keys, a logout is not recorded. Any member can log in and out, and must not fill the list for the owners.
+const MAX_REVOKED_FOR_LOGOUT: usize = MAX_REVOKED / 10;
 
 /// Somebody whom a provider has vouched for. The names have the provider's prefix.
 pub struct Login {
@@ -103,6 +109,26 @@ pub(crate) async fn log_in(app: &App, account: &str, login: &Login, draw: &mut D
     Ok(made)
 }
 
+/// Revokes the caller's own key. A login that logs out ends nothing that it has created.
+pub(crate) async fn end(app: &App, caller: &Caller) -> Result<(), Problem> {
+    let id = &caller.key().id;
+    if !caller.stored_key().is_login() {
+        return revocation::revoke(app, caller, Subject::Key(id), &Revocation::default()).await.map(drop);
+    }
+    let revoke = |settings: &mut AccountSettingsSpec| {
+        if settings.revoked.len() < MAX_REVOKED_FOR_LOGOUT {
+            settings.revoke(id, app.clock.now());
+        }
+        Ok(())
+    };
+    match account_settings::update(app, caller, revoke).await {
+        // A login ends even if the account may not write its settings now.
+        Err(problem) if problem.status != StatusCode::TOO_MANY_REQUESTS => return Err(problem),
+        _ => record::difference("keys", &[id], &Value::Null),
+    }
+    stored_keys::delete(caller, id).await
+}
+
 /// `GET /v1/whoami`
 pub(crate) async fn whoami(caller: Caller) -> Json<Identity> {
     Json(Identity {
@@ -117,7 +143,7 @@ pub(crate) async fn whoami(caller: Caller) -> Json<Identity> {
 
 /// `DELETE /v1/whoami`
 pub(crate) async fn log_out(State(app): State<App>, caller: Caller) -> Result<StatusCode, Problem> {
-    api_keys::end(&app, &caller).await.map(|()| StatusCode::NO_CONTENT)
+    end(&app, &caller).await.map(|()| StatusCode::NO_CONTENT)
 }
 
 #[cfg(test)]

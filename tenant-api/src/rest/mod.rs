@@ -35,9 +35,9 @@ pub(crate) fn all() -> Vec<Route> {
 
         post("/v1/api-keys", 201, api_keys::create).named("createApiKey", "Create an API key").body_is_optional().needs(Account(Owner)),
         get("/v1/api-keys", api_keys::list).named("listApiKeys", "List API keys").needs(Account(Auditor)),
-        delete("/v1/api-keys/{id}", 204, api_keys::revoke).named("revokeApiKey", "Revoke an API key and its credentials, unless it is the last one or has created keys")
+        delete("/v1/api-keys/{id}", 204, revocation::delete_api_key).named("revokeApiKey", "Revoke an API key and its credentials, unless it is the last one or has created keys")
             .needs(Account(Owner)),
-        delete("/v1/api-keys", 204, api_keys::revoke_logins).named("revokeLogins", "Revoke all logins of a user and their credentials, unless they have created keys").needs(Account(Owner)),
+        delete("/v1/api-keys", 204, revocation::delete_logins).named("revokeLogins", "Revoke all logins of a user and their credentials, unless they have created keys").needs(Account(Owner)),
         post("/v1/api-keys/{id}/revoke", 200, revocation::of_api_key).named("revokeApiKeyWith", "Revoke an API key, and choose what ends with it")
             .creates_nothing().body_is_optional().needs(Account(Owner)),
         post("/v1/api-keys/revoke", 200, revocation::of_logins).named("revokeLoginsWith", "Revoke a user's logins, and choose what ends with them")
@@ -47,7 +47,7 @@ pub(crate) fn all() -> Vec<Route> {
 
         post("/v1/members", 201, members::create).named("addMember", "Give a user or a group a role").creates_nothing().needs(Account(Owner)),
         get("/v1/members", members::list).named("listMembers", "List members").needs(Account(Auditor)),
-        delete("/v1/members/{id}", 204, members::delete).named("removeMember", "Remove a member and the credentials that needed its role, unless it is the last owner").needs(Account(Owner)),
+        delete("/v1/members/{id}", 204, revocation::delete_member).named("removeMember", "Remove a member and the credentials that needed its role, unless it is the last owner").needs(Account(Owner)),
         post("/v1/members/{id}/remove", 200, revocation::of_member).named("removeMemberWith", "Remove a member, and choose what ends with it")
             .creates_nothing().body_is_optional().needs(Account(Owner)),
         get("/v1/credentials", crate::credentials::issued::list).named("listCredentials", "List credentials of all kinds, by creator").needs(Account(Owner)),

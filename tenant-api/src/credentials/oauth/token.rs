@@ -17,9 +17,8 @@ use super::request::{NO_SCOPES, is_verifier};
 use super::{Code, Error};
 use crate::accounts::oidc;
 use crate::accounts::oidc::sealed::Sealed;
-use crate::api_keys;
 use crate::auth::{Caller, NewKey};
-use crate::credentials::logins::{Login, MadeLogin, log_in};
+use crate::credentials::logins::{self, Login, MadeLogin, log_in};
 use crate::draw::Draw;
 use crate::problem::Problem;
 use crate::state::App;
@@ -128,7 +127,7 @@ async fn redeem(app: &App, request: &TokenRequest) -> Result<Token, Problem> {
         // RFC 6749, 4.1.2: the first use may have been a thief's.
         let first = NewKey::with_role(account, &mut draw).key_id();
         if let Ok(caller) = Caller::of(app, &first).await {
-            api_keys::end(app, &caller).await?;
+            logins::end(app, &caller).await?;
         }
         return Err(oidc::refused("the code was used before, or its login was revoked"));
     };

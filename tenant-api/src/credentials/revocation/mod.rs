@@ -4,12 +4,13 @@
 //! one write of the account's settings ─▶ the keys are deleted ─▶ each running cluster marks and removes its credentials, and reports them
 //! ```
 //!
-//! The first step decides. If the request ends after it, the fleet deletes the keys, and the clusters follow the settings by themselves.
+//! The first step decides, and it also stops a key's cluster tokens, which outlive its object. If the request ends after it, the fleet deletes the keys, and the clusters follow the settings by themselves.
 
 mod plan;
 
 use axum::Json;
 use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
 use serde_json::Value;
 use wheelhouse_client::ListOptions;
 use wheelhouse_kinds::fleet::account_settings::ended::key_source;
@@ -115,6 +116,21 @@ pub async fn of_logins(State(app): State<App>, caller: Caller, Query(query): Que
 /// `POST /v1/members/{id}/remove`
 pub async fn of_member(State(app): State<App>, caller: Caller, Path(id): Path<String>, sent: Sent<Revocation>) -> Revoked {
     revoke(&app, &caller, Subject::Member(&id), &sent.read()?).await.map(Json)
+}
+
+/// `DELETE /v1/api-keys/{id}`
+pub async fn delete_api_key(State(app): State<App>, caller: Caller, Path(id): Path<String>) -> Result<StatusCode, Problem> {
+    revoke(&app, &caller, Subject::Key(&id), &Revocation::default()).await.map(|_| StatusCode::NO_CONTENT)
+}
+
+/// `DELETE /v1/api-keys?user=`
+pub async fn delete_logins(State(app): State<App>, caller: Caller, Query(query): Query<UserQuery>) -> Result<StatusCode, Problem> {
+    revoke(&app, &caller, Subject::Logins(&query.user), &Revocation::default()).await.map(|_| StatusCode::NO_CONTENT)
+}
+
+/// `DELETE /v1/members/{id}`
+pub async fn delete_member(State(app): State<App>, caller: Caller, Path(id): Path<String>) -> Result<StatusCode, Problem> {
+    revoke(&app, &caller, Subject::Member(&id), &Revocation::default()).await.map(|_| StatusCode::NO_CONTENT)
 }
 
 /// `POST /v1/credentials/revoke?user=`

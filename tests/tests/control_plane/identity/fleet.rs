@@ -64,7 +64,7 @@ fn expired_and_revoked_keys_go_and_then_their_entries(stored: &Stored<'_>) {
     stored.put("AccountSettings", "settings", &json!({"revoked": [{"key": "old", "at": old}, {"key": "revoked", "at": after(0)}]}));
 
     until("both keys are deleted", SOON, || ["revoked", "expires"].into_iter().all(|name| stored.get("apikeys", name).is_null()).then_some(()));
-    let kept = json!([{"key": "revoked", "at": after(0)}]);
+    let kept = json!([{"key": "revoked", "at": after(0)}, {"key": "expires", "at": after(3)}]);
     until("only the old entry is dropped", SOON, || (stored.get("accountsettings", "settings")["spec"]["revoked"] == kept).then_some(()));
     assert!(stored.get("apikeys", "lasts").is_object());
 }

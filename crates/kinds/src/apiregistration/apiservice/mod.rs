@@ -16,7 +16,7 @@ pub struct APIServiceKind;
 pub const AVAILABLE: &str = "Available";
 
 /// The label of APIServices that the control plane registers: `onstart` for a built-in group, `true` for a group of CRDs.
-const AUTOMANAGED: &str = "kube-aggregator.kubernetes.io/automanaged";
+pub(crate) const AUTOMANAGED: &str = "kube-aggregator.kubernetes.io/automanaged";
 
 /// The port of a Service that names none.
 const PORT: i32 = 443;
@@ -95,7 +95,7 @@ fn always_available(now: Timestamp) -> APIServiceCondition {
     }
 }
 
-fn is_automanaged(label: Option<&str>) -> bool {
+pub(crate) fn is_automanaged(label: Option<&str>) -> bool {
     matches!(label, Some("onstart" | "true"))
 }
 

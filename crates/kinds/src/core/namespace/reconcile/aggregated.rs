@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use crate::apiregistration::apiservice::{AUTOMANAGED, is_automanaged};
 use crate::plan::{Effect, EffectKind};
 use crate::reconciler::Context;
 use crate::view::{ResourceName, View};
@@ -25,7 +26,8 @@ pub struct Left {
 
 /// What is left, or the effect that finds out. An outcome counts for the namespace with this `uid` only.
 pub(super) fn left(namespace: &str, uid: &str, view: &View, cx: &Context<'_>) -> Result<Left, Effect> {
-    let specs = view.records(&API_SERVICES, None).map(|record| record.value()["spec"].take());
+    let of_users = view.records(&API_SERVICES, None).filter(|record| !is_automanaged(record.label(AUTOMANAGED)));
+    let specs = of_users.map(|record| record.value()["spec"].take());
     let apis: Vec<_> = specs.filter(|spec| spec["service"].is_object()).map(|spec| json!([spec["group"], spec["version"]])).collect();
     match cx.effects.get(&(EffectKind::EmptyAggregated, uid.to_owned())) {
         _ if apis.is_empty() => Ok(Left::default()),
