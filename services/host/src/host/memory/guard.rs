@@ -32,6 +32,9 @@ const PERIOD: Duration = Duration::from_secs(60);
 /// Between two returns of jemalloc's free pages, while memory is short. By itself it takes 10 s, and they count as resident until then.
 const PURGE_INTERVAL: Duration = Duration::from_secs(1);
 
+/// Controllers that must wait have ended within this time. No cluster starts a reconcile meanwhile, so that they build no further plan.
+const CONTROLLERS_END_TIME: Duration = Duration::from_millis(300);
+
 /// Controllers that stop have freed their memory within this time.
 const WAIT_RELEASE_TIME: Duration = Duration::from_secs(2);
 
@@ -55,6 +58,7 @@ struct Guard {
     /// The replica that has a ceiling of its own.
     furthest: Option<String>,
     waits: BTreeMap<String, Wait>,
+    wait_began: Option<Instant>,
     back_off: Restarts,
     leaving: Vec<Leaving>,
 }
@@ -79,13 +83,15 @@ struct Tenant {
 
 /// Runs until stopped.
 pub(crate) async fn run(host: Arc<Host>, mut stop: Stop) {
-    let (now, (releasing, furthest, waits, back_off, leaving)) = (Instant::now(), Default::default());
-    let mut guard = Guard { host, period_began: now, purged_at: now, surges: (0, now), releasing, furthest, waits, back_off, leaving };
+    let (now, (releasing, furthest, waits, wait_began, back_off, leaving)) = (Instant::now(), Default::default());
+    let mut guard = Guard { host, period_began: now, purged_at: now, surges: (0, now), releasing, furthest, waits, wait_began, back_off, leaving };
     let mut pause = INTERVAL;
     while stop.or(tick(pause)).await.is_some() {
         let used = guard.resident();
         pause = if used + AMPLE_BYTES < guard.host.memory.limit / 2 { 5 * INTERVAL } else { INTERVAL };
         guard.pass(used, Instant::now());
+        let is_ending_controllers = guard.wait_began.is_some_and(|at| at.elapsed() < CONTROLLERS_END_TIME);
+        guard.host.lanes.watchdog.allow(if is_ending_controllers { 0 } else { policy::allowance(used, guard.host.memory.limit) });
     }
     guard.host.runaways.suspect(None);
 }
@@ -107,7 +113,6 @@ impl Guard {
         let host = Arc::clone(&self.host);
         let limit = host.memory.limit;
         host.lanes.watchdog.set_room(policy::room(used, limit));
-        host.lanes.watchdog.allow(policy::allowance(used, limit));
         if now >= self.period_began + PERIOD {
             self.period_began = now;
             host.running().values().for_each(|replica| replica.memory.begin_period());
@@ -125,16 +130,17 @@ impl Guard {
         let tenants = tenants(&host);
         let is_short = level >= Level::NoGrowth;
         let furthest = tenants.first().filter(|_| is_short);
-        host.runaways.suspect(furthest.filter(|tenant| tenant.standing.runs_away(limit)).map(|tenant| &*tenant.replica));
+        // A replica that is told to stop stays the suspect until it has freed its memory.
+        if !(is_short && self.leaving.iter().any(|leaving| standing(&leaving.memory, leaving.reserved).runs_away(limit))) {
+            host.runaways.suspect(furthest.filter(|tenant| tenant.standing.runs_away(limit)).map(|tenant| &*tenant.replica));
+        }
         let lasting = used.saturating_sub(self.surges(&tenants, now));
         self.limit_growth(&tenants, is_short, lasting);
         self.end_waits(&tenants, level, now);
-        if level >= Level::Waiting {
-            self.begin_waits(&tenants, used, lasting, now);
-        }
+        self.begin_waits(&tenants, level, used, lasting, now);
         let is_releasing = self.releasing.is_some_and(|(until, then)| now < until && !policy::has_grown(then, used, limit));
         if level >= Level::Stopping && !is_releasing {
-            self.stop_replicas(&tenants, used, now);
+            self.stop_replicas(&tenants, used, lasting, now);
         }
     }
 
@@ -164,9 +170,9 @@ impl Guard {
         }
     }
 
-    fn begin_waits(&mut self, tenants: &[Tenant], used: u64, lasting: u64, now: Instant) {
+    fn begin_waits(&mut self, tenants: &[Tenant], level: Level, used: u64, lasting: u64, now: Instant) {
         let standings: Vec<Standing> = tenants.iter().map(|tenant| tenant.standing).collect();
-        for index in policy::to_wait(&standings, lasting, self.host.memory.limit) {
+        for index in policy::to_wait(&standings, level, lasting, self.host.memory.limit) {
             let Tenant { name, replica, .. } = &tenants[index];
             if replica.memory.waiting.borrow().is_some() {
                 continue;
@@ -175,6 +181,7 @@ impl Guard {
             tracing::warn!(cluster = %replica.id.cluster, %held, "memory is short; the cluster's controllers and requests wait");
             self.waits.insert(name.clone(), Wait { until: now + delay.max(WAIT_RELEASE_TIME), transfer_at: now + TRANSFER_AFTER });
             self.releasing = Some((now + WAIT_RELEASE_TIME, used));
+            self.wait_began = Some(now);
             replica.memory.waiting.send_replace(Some(held));
             replica.reapply_limits(&self.host.memory);
             replica.server.clear_caches();
@@ -203,11 +210,11 @@ impl Guard {
         });
     }
 
-    fn stop_replicas(&mut self, tenants: &[Tenant], used: u64, now: Instant) {
+    fn stop_replicas(&mut self, tenants: &[Tenant], used: u64, lasting: u64, now: Instant) {
         let loaded = tenants.iter().filter(|tenant| tenant.replica.store.snapshot_if_loaded().is_some());
         let leaving = self.leaving.iter().map(|leaving| (standing(&leaving.memory, leaving.reserved), None));
         let candidates = loaded.map(|tenant| (tenant.standing, Some(tenant))).chain(leaving).collect();
-        for Tenant { name, replica, standing } in policy::to_stop(candidates, self.host.memory.limit).into_iter().flatten() {
+        for Tenant { name, replica, standing } in policy::to_stop(candidates, lasting, self.host.memory.limit).into_iter().flatten() {
             let held = replica.memory.measure();
             tracing::error!(cluster = %replica.id.cluster, %held, "out of memory; stopping the cluster's replica");
             self.host.memory.mark_stopped(name, held.total().saturating_sub(standing.surge), held);

@@ -109,7 +109,12 @@ pub fn ceiling(used: u64, limit: u64, largest: u64) -> Option<u64> {
 
 /// The indexes of the replicas that wait, of those given by rank: all that surge, or else the first, if that frees anything.
 /// `lasting` is what the host uses without the [`surges`].
-pub fn to_wait(replicas: &[Standing], lasting: u64, limit: u64) -> Vec<usize> {
+///
+/// One that [runs away](Standing::runs_away) waits a level earlier, because its next plan may be as large as the rest of the host.
+pub fn to_wait(replicas: &[Standing], level: Level, lasting: u64, limit: u64) -> Vec<usize> {
+    if level < Level::Waiting {
+        return (0..replicas.len()).filter(|index| level == Level::NoGrowth && replicas[*index].runs_away(limit)).collect();
+    }
     let surging: Vec<usize> = (0..replicas.len()).filter(|index| replicas[*index].surge >= significant(limit)).collect();
     let is_worth_it = |first: &Standing| first.working.min(first.over) >= significant(limit);
     let is_full = Level::Normal.next(lasting, limit) >= Level::Waiting;
@@ -117,8 +122,10 @@ pub fn to_wait(replicas: &[Standing], lasting: u64, limit: u64) -> Vec<usize> {
 }
 
 /// The replicas to stop: by rank, until they make up for the growth that [`has_grown`] waits for.
-pub fn to_stop<T>(mut replicas: Vec<(Standing, T)>, limit: u64) -> Vec<T> {
-    replicas.retain(|(standing, _)| standing.over >= MIN_STOPPED);
+/// While the host has room without the [`surges`], only a replica that surges stops.
+pub fn to_stop<T>(mut replicas: Vec<(Standing, T)>, lasting: u64, limit: u64) -> Vec<T> {
+    let is_full = Level::Normal.next(lasting, limit) >= Level::NoGrowth;
+    replicas.retain(|(standing, _)| standing.over >= MIN_STOPPED && (is_full || standing.surge >= significant(limit)));
     replicas.sort_by_key(|(standing, _)| std::cmp::Reverse(standing.rank()));
     let (mut chosen, mut freed) = (Vec::new(), 0);
     for (standing, replica) in replicas {
@@ -171,24 +178,27 @@ mod tests {
         let (limit, cause, neighbour) = (400 << 20, standing(310, 309, 305), standing(6, 2, 1));
         let lasting = (390 << 20) - surges(limit, [cause, neighbour].into_iter());
         assert_eq!((lasting >> 20, ceiling(lasting, limit, 3 << 20)), (85, None));
-        assert_eq!(to_wait(&[cause, neighbour], lasting, limit), [0]);
-        assert!(to_wait(&[standing(50, 40, 0)], lasting, limit).is_empty(), "the cause has stopped, and its memory is not free yet");
-        assert_eq!(to_stop(vec![(neighbour, "neighbour"), (cause, "cause")], limit), ["cause"]);
+        let levels = [Level::NoNewReplicas, Level::NoGrowth, Level::Waiting];
+        assert_eq!(levels.map(|level| to_wait(&[cause, neighbour], level, lasting, limit)), [vec![], vec![0], vec![0]]);
+        assert!(to_wait(&[standing(50, 50, 50)], Level::NoGrowth, lasting, limit).is_empty());
+        assert!(to_wait(&[standing(50, 40, 0)], Level::Waiting, lasting, limit).is_empty(), "the cause has stopped, and its memory is not free yet");
+        assert_eq!(to_stop(vec![(neighbour, "neighbour"), (cause, "cause")], lasting, limit), ["cause"]);
+        assert!(to_stop(vec![(neighbour, "neighbour")], lasting, limit).is_empty(), "the same");
         assert!(cause.runs_away(limit) && !neighbour.runs_away(limit));
     }
 
     #[test]
     fn a_surge_goes_before_a_cluster_that_was_always_larger() {
         let (limit, large, surging) = (16 * GIB, standing(7000, 2000, 10), standing(5000, 4990, 4980));
-        assert_eq!(to_wait(&[large, surging], 10 * GIB, limit), [1]);
-        assert_eq!(to_stop(vec![(large, "large"), (surging, "surging")], limit), ["surging"]);
-        assert_eq!(to_stop(vec![(large, "large"), (standing(90, 80, 70), "busy")], limit), ["large"]);
+        assert_eq!(to_wait(&[large, surging], Level::Waiting, 10 * GIB, limit), [1]);
+        assert_eq!(to_stop(vec![(large, "large"), (surging, "surging")], 10 * GIB, limit), ["surging"]);
+        assert_eq!(to_stop(vec![(large, "large"), (standing(90, 80, 70), "busy")], 15 * GIB, limit), ["large"]);
         assert!(!large.runs_away(limit));
     }
 
     #[test]
     fn without_a_surge_only_the_first_waits_and_only_if_that_frees_memory_beyond_its_reservation() {
-        let waits = |first| to_wait(&[first, standing(100, 90, 0)], GIB, GIB);
+        let waits = |first| to_wait(&[first, standing(100, 90, 0)], Level::Waiting, GIB, GIB);
         assert_eq!([standing(500, 200, 0), standing(500, 5, 0), standing(0, 200, 0)].map(waits), [vec![0], vec![], vec![]]);
     }
 
@@ -230,7 +240,7 @@ mod tests {
 
     #[test]
     fn one_large_replica_stops_or_several_small_ones_but_no_empty_one() {
-        let stopped = |mib: &[u64]| to_stop(mib.iter().map(|mib| (standing(*mib, 0, 0), *mib)).collect(), GIB);
+        let stopped = |mib: &[u64]| to_stop(mib.iter().map(|mib| (standing(*mib, 0, 0), *mib)).collect(), GIB, GIB);
         assert_eq!([stopped(&[12, 300, 40]), stopped(&[5, 12, 7, 6]), stopped(&[1, 3, 1])], [vec![300], vec![12, 7, 6], vec![3]]);
     }
 }
