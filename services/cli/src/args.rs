@@ -396,7 +396,10 @@ pub enum Cluster {
         /// Address to listen on.
         #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:2379")]
         listen: SocketAddr,
-        /// Let every client of the port save snapshots, which contain Secrets. By default only your own processes on this machine can.
+        /// Let every client of the port read, without the values of Secrets. By default only your own processes on this machine can.
+        #[arg(long)]
+        reads_for_all: bool,
+        /// Let every client of the port read, and save snapshots, which contain Secrets.
         #[arg(long)]
         snapshots_for_all: bool,
     },

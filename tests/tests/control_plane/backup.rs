@@ -127,6 +127,8 @@ fn a_snapshot_restores_in_etcd_and_is_authorized_and_audited() {
     if rustix::process::geteuid().is_root() {
         let as_another_user =
             |server: &Server, arguments| Ran::of(folder.command(arguments).args(["--endpoints", &server.address]).uid(ANOTHER_USER));
+        assert_ne!(as_another_user(&proxy, "get key --command-timeout=2s").code, 0);
+        let proxy = folder.proxy(&tenant, &["--reads-for-all"]);
         until("another user reads keys", SOON, || (as_another_user(&proxy, "get key").code == 0).then_some(()));
         until("another user is refused", SOON, || {
             as_another_user(&proxy, "snapshot save other.db").err.contains("--snapshots-for-all").then_some(())

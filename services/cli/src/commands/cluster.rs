@@ -188,9 +188,9 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
                 output::credential(output, &issued, &kubeconfig);
             }
         }
-        Cluster::Etcd { name, listen, snapshots_for_all } => {
+        Cluster::Etcd { name, listen, reads_for_all, snapshots_for_all } => {
             let kubeconfig = issue(&api, &name, Some(etcd::CREDENTIAL_LIFE)).await?;
-            etcd::serve(&kubeconfig.kubeconfig, listen, &name, snapshots_for_all).await?;
+            etcd::serve(&kubeconfig.kubeconfig, listen, &name, reads_for_all, snapshots_for_all).await?;
         }
     }
     Ok(())

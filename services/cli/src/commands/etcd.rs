@@ -1,6 +1,6 @@
 //! `wheelhouse cluster etcd`: a local plain-text port for etcdctl. The proxy adds TLS, the server name and a credential, and touches no byte.
 //!
-//! The port has no authentication. A snapshot contains Secrets, so the proxy asks the host to allow snapshots only on connections of its own user.
+//! The port has no authentication. So the proxy serves only its own user, unless a flag lets others read, or also save snapshots with their Secrets.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ const WITH_SNAPSHOTS: &[u8] = b"wheelhouse-etcd-snapshots";
 /// The proxy's credential; a working day.
 pub const CREDENTIAL_LIFE: Duration = Duration::from_secs(12 * 3600);
 
-pub async fn serve(kubeconfig: &str, listen: SocketAddr, name: &str, snapshots_for_all: bool) -> Result<(), CliError> {
+pub async fn serve(kubeconfig: &str, listen: SocketAddr, name: &str, reads_for_all: bool, snapshots_for_all: bool) -> Result<(), CliError> {
     let connection = Connection::parse(kubeconfig).map_err(|error| CliError::Failed(error.to_string()))?;
     let connector = |protocols: &[&[u8]]| match connection.tls(protocols) {
         Ok(config) => Ok(TlsConnector::from(Arc::new(config))),
@@ -48,6 +48,11 @@ pub async fn serve(kubeconfig: &str, listen: SocketAddr, name: &str, snapshots_f
         tokio::spawn(async move {
             let piped = async {
                 let may_snapshot = snapshots_for_all || local_peer::is_this_user(client, local.local_addr()?).await;
+                // Other systems do not tell whose a connection is.
+                if !may_snapshot && !reads_for_all && cfg!(target_os = "linux") {
+                    eprintln!("refused {client}, which is not a process of yours; --reads-for-all admits it");
+                    return Ok((0, 0));
+                }
                 let connector = if may_snapshot { with_snapshots } else { sealed };
                 let remote = wheelhouse_client::dial(&address).await?;
                 let mut remote = connector.connect(server_name, remote).await?;
