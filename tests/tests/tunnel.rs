@@ -141,7 +141,7 @@ fn what_is_carried_to_nodes() {
         exec(&kubectl, websockets);
         port_forward(&kubectl, websockets);
     }
-    revocation::ends_open_streams(tenant, &kubectl);
+    revocation::ends_open_streams(tenant, &kubectl, &node.config.api_listen.to_string());
     revocation::losing_a_role_ends_open_streams(&account);
     proxies(&kubectl);
     top(&kubectl);

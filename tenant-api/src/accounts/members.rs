@@ -17,10 +17,25 @@ use crate::problem::Problem;
 use crate::state::App;
 use crate::time_to_live;
 
-/// Adds a member. Adding the same one again changes nothing.
+/// Adds a member. Adding the same one again changes nothing. The logins that ended with an earlier role do not return.
 pub async fn add(app: &App, caller: &Caller, request: MemberRequest) -> Result<Member, Problem> {
     let member = request.into_member();
-    account_settings::update(app, caller, |settings| insert(settings, &member)).await?;
+    let logins = if member.user.is_empty() {
+        stored_keys::select(&caller.api_keys(), "login", ListOptions::default()).await?
+    } else {
+        stored_keys::of_user(&caller.api_keys(), &member.user).await?
+    };
+    let change = |settings: &mut AccountSettingsSpec| {
+        let ended: Vec<_> = logins.iter().filter(|key| key.is_login() && key.grants(settings).is_empty()).collect();
+        insert(settings, &member)?;
+        for login in ended {
+            if !login.grants(settings).is_empty() {
+                settings.revoke(login.name(), app.clock.now());
+            }
+        }
+        Ok(())
+    };
+    account_settings::update(app, caller, change).await?;
     Ok(Member::of(&member))
 }
 

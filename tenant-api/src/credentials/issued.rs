@@ -31,7 +31,7 @@ pub(super) async fn of_source(app: &App, caller: &Caller, source: Option<&str>) 
     let mut keys = stored_keys::select(&caller.api_keys(), "API key", ListOptions::default()).await?;
     creators.follow(&keys);
     keys.retain(|key| !key.is_expired(app.clock.now()));
-    let own = keys.iter().filter(|key| creators.include(key));
+    let own = keys.iter().filter(|key| creators.include(key) && !key.grants(&settings).is_empty());
     let items = own.map(|key| IssuedCredential { outlives_creator: !key.is_login() && settings.has_left(&key.creators()), ..of_key(key) }).collect();
     let mut found = IssuedCredentials { items, ..IssuedCredentials::default() };
     found.extend(ledger::search(app, caller, &creators).await?);

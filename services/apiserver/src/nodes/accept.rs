@@ -19,7 +19,7 @@ use crate::body::Body;
 use crate::connection::serve_connection;
 use crate::request::{Answer, media};
 use crate::respond::Reply;
-use crate::security::{Closable, ConnectionInfo};
+use crate::security::{Closable, ConnectionInfo, ledger};
 use crate::server::ApiServer;
 
 /// A node that is gone is noticed after both together; the agent pings on its own.
@@ -126,7 +126,10 @@ async fn serve(server: Arc<ApiServer>, client: SocketAddr, upgrade: OnUpgrade) {
         Ok(Err(error)) => return tracing::debug!(%client, %error, "a carried client's handshake failed"),
         Err(_) => return tracing::debug!(%client, "a carried client's handshake took too long"),
     };
-    let certificates = stream.get_ref().1.peer_certificates().unwrap_or_default().iter().map(|c| c.as_ref().to_vec()).collect();
+    let certificates: Vec<Vec<u8>> = stream.get_ref().1.peer_certificates().unwrap_or_default().iter().map(|c| c.as_ref().to_vec()).collect();
     let (stream, closer) = Closable::new(stream);
+    if let Some(ended) = certificates.first().and_then(|leaf| ledger::until_kubeconfig_ends(Arc::clone(server.store()), leaf)) {
+        access.tasks.spawn_until_stopped("revocation", closer.close_when(ended));
+    }
     serve_connection(server, stream, ConnectionInfo::new(client, certificates).closed_by(closer)).await;
 }

@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use base64::Engine as _;
@@ -20,7 +21,7 @@ use wheelhouse_pki::CertificateInfo;
 use wheelhouse_runtime::cpu_time::inherit;
 use wheelhouse_store::{Store, WatchError};
 
-use super::lookups::object_key;
+use super::lookups::{SnapshotLookups, object_key};
 use super::{AuditTrail, ConnectionInfo, Security};
 use crate::host::HostRoutes;
 use crate::transit::too_many_requests;
@@ -33,6 +34,9 @@ pub const REVOKED: &[u8] = b"{\"revoked\":true";
 
 /// The host route that the [`Ledger`] serves.
 pub(crate) const ROUTE: &str = "/wheelhouse/host/credentials";
+
+/// Lets requests in flight finish, among them the one that revokes.
+pub const KUBECONFIG_GRACE: Duration = Duration::from_secs(1);
 
 /// The memory of a task that watches one entry.
 const GUARD_BYTES: usize = 2048;
@@ -133,6 +137,36 @@ pub async fn until_revoked(store: Arc<dyn Store>, key: Bytes) {
             return;
         }
     }
+}
+
+/// Resolves a moment after this certificate's kubeconfig is revoked, or the store stops. `None` for another certificate, and for one that is
+/// revoked already, which keeps its connection so that its requests get a 401.
+pub fn until_kubeconfig_ends(store: Arc<dyn Store>, certificate: &[u8]) -> Option<impl Future<Output = ()> + Send + use<>> {
+    let user = CertificateInfo::parse(certificate).ok()?.subject.common_name;
+    let (entry, state) = (key_of_kubeconfig(&user)?, store.snapshot());
+    let (secret, mut after) = (KeyRange::key(entry.slice(PREFIX.len()..)), state.revision());
+    // A finalizer or a webhook may keep the Secret of a kubeconfig whose entry is marked.
+    let marked = (!is_revoked(&state, &entry)).then(|| until_revoked(Arc::clone(&store), entry))?;
+    let deleted = async move {
+        loop {
+            let changed = async { store.watch(secret.clone(), after)?.next().await };
+            if matches!(changed.await, Err(WatchError::Stopped)) {
+                return;
+            }
+            let state = store.snapshot();
+            after = state.revision();
+            if !authn::credential::is_alive(&user, &SnapshotLookups(state)) {
+                return;
+            }
+        }
+    };
+    Some(async move {
+        tokio::select! {
+            () = marked => {}
+            () = deleted => {}
+        }
+        tokio::time::sleep(KUBECONFIG_GRACE).await;
+    })
 }
 
 /// Whether the [`Ledger`] must see the write of this stored value.

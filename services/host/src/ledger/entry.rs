@@ -74,6 +74,9 @@ pub(super) struct Entry {
     /// When its object was first found missing.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub missed: Option<Timestamp>,
+    /// The token of this revoked Secret is marked as withdrawn, so no restore returns it, and the name is free for another.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_withdrawn: bool,
     /// The stamp of the account's last revocation that came before it, or that it has outlasted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub since: Option<Timestamp>,

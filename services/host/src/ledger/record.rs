@@ -107,7 +107,11 @@ impl Recorder<'_> {
             return;
         }
         if plural == "secrets" {
-            return self.replace_token(&object_at(self.state, key), &Value::Null);
+            let (secret, entry_key) = (object_at(self.state, key), ledger::key_of_object(key.as_bytes()));
+            if let Some(entry) = Entry::read(self.state, &entry_key).filter(|entry| entry.revoked && withdrawal_key(&secret).is_some()) {
+                Entry { is_withdrawn: true, ..entry }.put(&entry_key, self.state, self.txn);
+            }
+            return self.replace_token(&secret, &Value::Null);
         }
         let id = format!("{namespace}/{name}");
         let tokens =
@@ -228,7 +232,8 @@ impl Recorder<'_> {
             entry.creators.clear();
         }
         let key = ledger::key_of_token_secret(self.state, own_key.clone(), entry.account_uid.as_deref().unwrap_or_default());
-        if let Some(known) = self.known(&key) {
+        let gets_new_token = is_new && withdrawal_key(secret).is_none();
+        if let Some(known) = self.known(&key).filter(|known| !(known.is_withdrawn && gets_new_token && key == *own_key)) {
             let is_same_token = match (&known.account_uid, &entry.account_uid) {
                 (Some(then), now) => now.as_ref().is_none_or(|now| now == then),
                 (None, _) => returns || !is_new || known.revoked,

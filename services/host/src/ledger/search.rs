@@ -7,6 +7,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use wheelhouse_apiserver::security::ledger;
 use wheelhouse_base::Timestamp;
+use wheelhouse_kinds::fleet::node_group::NODE_LABEL;
 use wheelhouse_meta::time::{self, rfc3339};
 use wheelhouse_mvcc::{Snapshot, Txn};
 use wheelhouse_tenant_types::{IssuedCredential, IssuedCredentials};
@@ -53,7 +54,9 @@ impl Query {
             let show = |description: Option<String>| shown(&entry, &object, revocations, description);
             let ends_with_mark = matches!(entry.kind, Kind::Token | Kind::Certificate | Kind::Request);
             if !is_concerned && entry.creators.is_empty() {
-                found.unattributed.extend((works && !revocations.has_ended(&entry, state)).then(|| show(None)));
+                // A node group replaces its own token every few minutes.
+                let is_of_group = entry.kind == Kind::NodeToken && object["metadata"]["labels"][NODE_LABEL].is_string();
+                found.unattributed.extend((works && !is_of_group && !revocations.has_ended(&entry, state)).then(|| show(None)));
             } else if !self.revokes() {
                 if works && !revocations.has_ended(&entry, state) {
                     let reason = reason_to_keep(&entry, state);

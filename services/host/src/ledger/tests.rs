@@ -289,6 +289,20 @@ async fn a_kubeconfig_without_an_entry_ends_with_its_annotated_creator_or_by_its
 }
 
 #[tokio::test]
+async fn the_name_of_a_removed_token_secret_is_free_for_a_new_token_but_not_for_the_old() {
+    for (again, stays_revoked) in [(token_secret(), false), (filled_secret(), true)] {
+        let (book, _) = empty();
+        book.set_account("1").await;
+        book.write("acme:ann", SECRET, &filled_secret()).await;
+        book.revoke("acme:ann").await;
+        let mut removal = Txn::default().delete(SECRET);
+        book.record_deletion(SECRET.as_bytes(), &book.store.snapshot(), &mut removal);
+        assert!(book.commit(removal).await);
+        assert_eq!([book.write("acme:bob", SECRET, &again).await.is_some(), book.refuses("1")], [stays_revoked; 2]);
+    }
+}
+
+#[tokio::test]
 async fn a_deletion_withdraws_tokens_unless_their_namespace_goes() {
     for (namespace, withdraws) in [(json!({}), true), (json!({"deletionTimestamp": "2026-01-01T00:00:00Z"}), false)] {
         let (book, _) = empty();

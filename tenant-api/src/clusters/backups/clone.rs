@@ -36,7 +36,7 @@ pub(in crate::clusters) async fn make(
         return Err(Problem::invalid("from.cluster", "must be the name of a cluster"));
     }
     let at = from.at.as_deref().map_or(Ok(Moment::Latest), |at| past_moment("from.at", at, app.clock.now()))?;
-    let source = source(caller, &from.cluster, &request.name).await?;
+    let source = source(caller, &from.cluster, at, &request.name).await?;
     require_not_deleting(&source)?;
     let settings = cluster_settings::checked(app, caller, &request.name, settings)?;
     // `spec` checks the ranges against those of the source.
@@ -53,10 +53,12 @@ pub(in crate::clusters) async fn make(
     clusters::submit(caller, &request.name, fields, idempotency).await
 }
 
-/// The caller needs a role on the source only if that does not list the clone's name in `cloneTargets`.
-async fn source(caller: &Caller, name: &str, target: &str) -> Result<Cluster, Problem> {
+/// The caller needs a role on the source only if that does not list the clone's name in `cloneTargets`. That setting does not open
+/// the past, which has the Secrets that were removed to make the source fit for sharing.
+async fn source(caller: &Caller, name: &str, at: Moment, target: &str) -> Result<Cluster, Problem> {
     let lists_target = |source: &Cluster| Grant { role: Role::Admin, clusters: source.setting(&CLONE_TARGETS) }.covers(target);
-    if parse::cluster_name(name).is_ok()
+    if at == Moment::Latest
+        && parse::cluster_name(name).is_ok()
         && let Some(source) = caller.clusters().find(name).await.map_err(|error| Problem::from_client("cluster", name, &error))?.filter(lists_target)
     {
         return Ok(source);

@@ -22,7 +22,7 @@ pub(crate) use self::plan::{CREATED_KEYS, Subject};
 use self::plan::{Plan, Request};
 use super::issued::{self, of_key};
 use super::ledger;
-use crate::accounts::{account_settings, stored_keys};
+use crate::accounts::{account_settings, last_owner, stored_keys};
 use crate::auth::{Caller, settings_of};
 use crate::pages::Sent;
 use crate::problem::Problem;
@@ -85,6 +85,13 @@ async fn carry_out(
         let newest = keys.iter().filter(lasts).filter(is_other).max_by_key(|key| key.metadata.creation_timestamp.clone());
         request.protected.extend(newest.map(|key| (key.name(), "it is the last key of an owner that does not expire")));
         planned = account_settings::update(app, caller, |settings| request.apply(settings)).await;
+    }
+    if planned.as_ref().is_err_and(|problem| problem.kind == CREATED_KEYS) {
+        // The choice is asked for only if one of the answers can succeed.
+        let before = settings_of(app, caller.id()).await?.spec;
+        let (mut after, options) = (before.clone(), &Revocation { keys: Some(KeyChoice::Keep), ..options.clone() });
+        Request { options, protected: Vec::new(), ..request }.apply(&mut after)?;
+        last_owner::check(caller, &before, &after, app.clock.now()).await?;
     }
     let Plan { source, revoked, kept } = planned?;
     if !revoked.is_empty() {

@@ -96,8 +96,10 @@ impl<'a> Request<'a> {
         let keys = self.keys.iter();
         match self.subject {
             Subject::Key(id) => {
-                let key = self.keys.iter().find(|key| key.name() == id).ok_or_else(|| Problem::not_found("API key", id))?;
-                Ok((Ended::of(key_source(id)), vec![key]))
+                let (named, source): (Vec<_>, _) = (keys.filter(|key| key.name() == id).collect(), key_source(id));
+                // What a revoked key was allowed to keep can be revoked in the same way later.
+                let has_kept = settings.ended.iter().rfind(|ended| ended.source == source).is_some_and(|ended| ended.keeps);
+                if named.is_empty() && !has_kept { Err(Problem::not_found("API key", id)) } else { Ok((Ended::of(source), named)) }
             }
             Subject::Logins(user) => match keys.filter(|key| key.spec.user == user).collect::<Vec<_>>() {
                 // A misspelt name must not look like a success.
@@ -188,6 +190,15 @@ mod tests {
         assert_eq!(revoke("ci", json!({"keys": "revoke"})), json!([["ci", "next"], [false, true, true]]));
         assert_eq!(revoke("ci", json!({"keepCredentials": true})), json!([["ci"], [false, false, false]]));
         assert_eq!(revoke("login", json!({"keys": "keep"})), json!([["login"], [true, false, false]]));
+    }
+
+    #[test]
+    fn a_key_that_is_gone_is_found_only_while_its_credentials_are_kept() {
+        let (mut settings, options) = (AccountSettingsSpec::default(), Revocation::default());
+        let request = Request { subject: Subject::Key("old"), options: &options, keys: &[], protected: Vec::new(), now: Timestamp::from_secs(1) };
+        settings.end(Ended { keeps: true, ..Ended::of(key_source("old")) }, Timestamp::default());
+        assert_eq!([(); 2].map(|()| request.apply(&mut settings).is_ok()), [true, false]);
+        assert!(settings.ends(&[key_source("old")], Timestamp::default(), "shop"));
     }
 
     #[test]

@@ -23,7 +23,7 @@ fn create_key(api: &Https) -> String {
 
 fn revoke(api: &Https, key: &str) -> u16 {
     let id = key.split('_').nth(1).expect("a key contains its id");
-    api.send(&Request::new("DELETE", format!("/v1/api-keys/{id}"), "")).status
+    api.send(&Request::new("POST", format!("/v1/api-keys/{id}/revoke"), r#"{"keys": "keep"}"#)).status
 }
 
 pub fn malformed_requests_get_problem_documents(api: &Https) {
@@ -103,7 +103,7 @@ pub fn a_retried_signup_returns_the_same_account(api: &Https) {
     assert_ne!(sign_up("other"), key);
     let account = api.with_bearer(&key);
     create_key(&account);
-    assert_eq!(revoke(&account, &key), 204);
+    assert_eq!(revoke(&account, &key), 200);
     assert_eq!(api.with_bearer(&sign_up("retry")).get("/v1/tenants/me").status, 401, "a retry does not restore a revoked key");
 }
 
@@ -115,7 +115,7 @@ pub fn concurrent_revocations_leave_one_key(api: &Https) {
             let requests = keys.each_ref().map(|key| scope.spawn(move || revoke(&api.with_bearer(key), key)));
             requests.map(|request| request.join().expect("the request does not panic"))
         });
-        assert!(statuses == [204, 409] || statuses == [409, 204], "{statuses:?}");
+        assert!(statuses == [200, 409] || statuses == [409, 200], "{statuses:?}");
         remaining = keys[usize::from(statuses[1] == 409)].clone();
     }
 }

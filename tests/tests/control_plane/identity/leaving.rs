@@ -99,6 +99,7 @@ fn the_last_owners_key_outlasts_its_creator_and_a_job_clones_what_it_cannot_chan
     clone().assert_refused("golden");
     account.tenant.cli("cluster settings golden cloneTargets=pr-*").ok();
     clone().ok();
+    job.cli("cluster create pr-2 --from golden@5").assert_refused("golden");
     assert_eq!(job.cli("cluster delete golden --yes").code, 3);
 
     let member = account.add_user("ann", "owner", &["*"]);
@@ -177,7 +178,7 @@ fn one_command_revokes_what_stems_from_a_member(account: &Account, owners: &Kube
     assert!(listed.lines().any(|line| line.starts_with(&second_id) && line.contains("(gone)")), "{listed}");
     account.add_user("ann", "owner", &["*"]);
     let revoke = || account.tenant.run(&["member", "remove", "--user", "acme:ann", "--revoke", "-o", "json"]);
-    assert_eq!(revoke().json()["credentials"]["revoked"].as_array().map(Vec::len), Some(5), "a login, two keys, a kubeconfig and a node token");
+    assert_eq!(revoke().json()["credentials"]["revoked"].as_array().map(Vec::len), Some(4), "two keys, a kubeconfig and a node token");
     until("nothing of hers works", SOON, || (statuses() == [401; 5]).then_some(()));
     assert_eq!(revoke().code, 3);
     owners.run(&["get", "namespaces"]).ok();

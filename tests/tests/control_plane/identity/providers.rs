@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 use wheelhouse_kinds::fleet::tenant_namespace;
 use wheelhouse_tests::identity::{Account, Company, Provider, Reply, SOON, merged};
-use wheelhouse_tests::{Answer, Https, Options, Process, Request, until};
+use wheelhouse_tests::{Answer, Https, Options, Process, Request, string, until};
 
 const PROVIDERS: &str = "/v1/identity-providers";
 const ACME: &str = "/v1/identity-providers/acme";
@@ -380,12 +380,13 @@ fn a_provider_cannot_shut_out_the_last_owner(company: &Company) {
     let expiring = account.api.with_bearer(key["key"].as_str().expect("a key"));
     let settings = merged(company.provider_for(&account.id), &login);
     let replace = |changes: Value| expiring.send(&Request::new("PUT", ACME, merged(settings.clone(), &changes).to_string()));
-    let revoke_first_key = || account.api.send(&Request::new("DELETE", "/v1/whoami", "")).status;
+    let first = string(&account.api.get("/v1/whoami").json()["keyId"]);
+    let revoke_first_key = || account.api.post(format!("/v1/api-keys/{first}/revoke"), json!({"keys": "keep"})).status;
 
     replace(json!({"login": null})).json();
     assert_eq!(revoke_first_key(), 409, "her login cannot be repeated");
     replace(json!({})).json();
-    assert_eq!(revoke_first_key(), 204);
+    assert_eq!(revoke_first_key(), 200);
     assert_refused(&replace(json!({"login": null})), 409, "lock out");
     assert_refused(&replace(json!({"claimMappings": {"username": {"claim": "oid"}}})), 409, "lock out");
     replace(json!({"login": {"hours": 1}, "claimMappings": {"groups": {"claim": "roles"}}})).json();

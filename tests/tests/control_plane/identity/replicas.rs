@@ -94,7 +94,7 @@ fn until_copies(service: &Service, hosts: [&str; 3], user: &str, is_named: bool)
         let files = std::fs::read_dir(service.data().join(host).join("accounts")).ok()?.flatten().map(|file| file.path());
         files.filter(|path| path.extension().is_some_and(|extension| extension == "json")).find_map(|path| std::fs::read_to_string(path).ok())
     };
-    let is_saved = |host: &&str| copy(host).is_some_and(|text| text.contains(&format!("\"acme:{user}\"")) == is_named);
+    let is_saved = |host: &&str| copy(host).is_some_and(|text| text.replace(' ', "").contains(&format!("\"user\":\"acme:{user}\"")) == is_named);
     until("the hosts have saved the settings", SOON, || hosts.iter().all(is_saved).then_some(()));
 }
 

@@ -73,15 +73,20 @@ impl Open {
 }
 
 /// Pod `one` runs on the node.
-pub fn ends_open_streams(tenant: &Tenant, kept: &Kubectl) {
+/// `inside` is the node's address at which pods reach the API.
+pub fn ends_open_streams(tenant: &Tenant, kept: &Kubectl, inside: &str) {
     let path = kept.path().with_file_name("revoked.kubeconfig");
     std::fs::write(&path, tenant.run(&["cluster", "kubeconfig", "demo"]).ok()).expect("the kubeconfig is written");
     let revoked = Kubectl::with_kubeconfig(path);
     let user = revoked.run(&["auth", "whoami", "-o", "jsonpath={.status.userInfo.username}"]).ok();
+    let (server, watch) = (format!("--server=https://{inside}"), "/api/v1/namespaces?watch=true&fieldSelector=metadata.name=default");
+    let (mut from_pod, _) = Open::start(&revoked, "true", &[&server, "--tls-server-name=kubernetes.default.svc", "get", "--raw", watch]);
 
     only_the_revoked_streams_end(&revoked, kept, || {
+        assert!(!from_pod.has_ended());
         tenant.run(&["cluster", "kubeconfig", "demo", "--revoke", user.rsplit(':').next().expect("an id")]).ok();
     });
+    until("the watch from a pod ends", ENDED, || from_pod.has_ended().then_some(()));
 }
 
 /// An admin is removed, and another becomes a viewer, while they run commands. Their tokens are still valid.

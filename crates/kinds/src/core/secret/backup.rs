@@ -80,7 +80,10 @@ fn resolve_account(secret: &mut Value, live: Option<&Value>, now: &dyn Present) 
 
 /// Only the undo of its deletion brings a withdrawn token back.
 fn drop_withdrawn_token(secret: &mut Value, now: &dyn Present) -> Option<String> {
-    withdrawal_key(secret).filter(|key| now.is_reserved(key) && !now.is_undo())?;
+    withdrawal_key(secret).filter(|key| now.is_reserved(key))?;
+    if now.is_undo() {
+        return Some("its old token works again; delete the Secret if that was to revoke it".to_owned());
+    }
     replace_token(secret, &Value::Null);
     Some("its token was deleted, so it gets a new one".to_owned())
 }

@@ -46,6 +46,8 @@ impl World {
         });
         let [flag, row] = self.holders[index].member.clone()?;
         self.until_done(&["member", "add", &flag, &row, "--role=owner"]);
+        let old = self.holders[index].api.clone();
+        assert!(returning.is_none() || answered(|| old.get("/v1/whoami")).status == 401, "the earlier login works again");
         let user = self.holders[index].name.strip_prefix("acme:")?;
         let login = answered(|| self.account.exchange(&self.account.id_token(user, &[&format!("{user}-team")]))).json();
         self.holders[index].api = self.account.api.with_bearer(&string(&login["access_token"]));

@@ -92,7 +92,7 @@ impl World {
         let name = format!("c{}", self.clusters.len());
         self.account.tenant.run(&[&["cluster", "create", &name, "--wait=2m"], flags].concat()).ok();
         let admin = self.account.tenant.kubectl(&name).https();
-        until("it has a backup", SOON, || answered(|| self.account.api.get(format!("/v1/clusters/{name}/backups"))).json()["spans"].get(0).map(drop));
+        until("it has a backup", SOON, || answered(|| self.account.api.get(format!("/v1/clusters/{name}/backup"))).json()["spans"].get(0).map(drop));
         self.clusters.push(Cluster { name, admin: admin.clone(), stopped: None, moments: Vec::new() });
         admin
     }

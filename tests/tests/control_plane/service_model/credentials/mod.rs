@@ -194,7 +194,7 @@ impl World {
                         _ => tried(&what, credential.state, || verdict(&https, "/apis", 200, 401)),
                     }
                 });
-                credential.state = states.last().unwrap();
+                credential.state = states.collect::<Vec<_>>()[0];
             }
             cluster.moments.push(jiff::Timestamp::now().to_string());
         }

@@ -25,11 +25,11 @@ pub(in crate::fleet::cluster) fn validate(new: &Cluster, old: Option<&Cluster>, 
     for name in settings.0.iter().filter(|(name, value)| stored.0.get(*name) != Some(*value)).map(|(name, _)| name.as_str()) {
         let is = |setting: Setting| setting.name == name;
         let problem = if is(FILL_VOLUMES.setting) && (old.is_some() || origin != Some(OriginKind::Clone)) && !settings.read(&FILL_VOLUMES) {
-            "counts only when a clone is created"
+            "counts only when a clone is created, as in `wheelhouse cluster create NAME --from SOURCE --set fillVolumes=false`"
         } else if is(MAINTENANCE_PAUSED_UNTIL.setting)
             && settings.read(&MAINTENANCE_PAUSED_UNTIL).is_some_and(|until| until.as_second() <= now.as_secs())
         {
-            "must be in the future; to end a pause, set it to none"
+            "must be in the future, and a date is its start in UTC; to end a pause, reset the setting"
         } else if is(UPLOAD_WAIT.setting) && new.is_system() && settings.read(&UPLOAD_WAIT) > Some(SYSTEM_UPLOAD_WAIT) {
             "must be at most 5s for the system cluster"
         } else if is(RESERVED_MEMORY.setting) && new.is_system() {
@@ -37,7 +37,7 @@ pub(in crate::fleet::cluster) fn validate(new: &Cluster, old: Option<&Cluster>, 
         } else {
             continue;
         };
-        verdict.errors.push(FieldError::forbidden(&Path::new("spec").child(name), problem));
+        verdict.errors.push(FieldError::invalid(&Path::new("spec").child(name), Setting::text(&settings.0[name]).as_str(), problem));
     }
 }
 

@@ -46,7 +46,7 @@ super::definition::declare! {
 
     CLONE_TARGETS: Vec<String> = {
         name: "cloneTargets",
-        description: "Patterns of cluster names. Their admins may clone this cluster, with its Secrets, and need no role on it.",
+        description: "Patterns of cluster names. Their admins may clone this cluster's present, with its Secrets, and need no role on it.",
         example: "pr-*",
         role: Some(Role::Owner),
         needs: Release::CURRENT,
