@@ -128,7 +128,7 @@ pub async fn create(State(app): State<App>, caller: Caller, headers: HeaderMap, 
     let request = sent.read()?;
     let limit = request.max_cluster_ttl_seconds.or(time_to_live::maximum(&caller).map(|ttl| ttl.as_secs()));
     let scope = secret_scope(&request) + &limit.map(|seconds| format!(" for clusters of {seconds} s")).unwrap_or_default();
-    let mut draw = Idempotency::of_request(&headers, &sent.bytes)?.draw(&app, &caller, &scope);
+    let mut draw = Idempotency::of_request(&headers, &sent.bytes)?.draw_credential(&app, &caller, &scope).await?;
     Ok((StatusCode::CREATED, Json(make(&app, &caller, &request, &mut draw).await?)))
 }
 

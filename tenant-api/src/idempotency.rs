@@ -13,7 +13,7 @@ use serde_json::Value;
 use wheelhouse_client::{Api, ClientError, ListOptions};
 use wheelhouse_kinds::fleet::annotations::{IDEMPOTENCY_KEY, REQUEST_HASH};
 
-use crate::auth::Caller;
+use crate::auth::{Caller, lineage, settings_of};
 use crate::draw::{Draw, sha256};
 use crate::problem::Problem;
 use crate::state::App;
@@ -62,9 +62,20 @@ impl Idempotency {
         let Some(key) = &self.key else { return Draw::fresh() };
         // No part holds the byte between them, so ("a", "bc") is not ("ab", "c").
         let text = ["idempotency", caller.id(), what, key].join("\0");
-        // Reusing another member's Idempotency-Key must not return that member's secret. API keys without a role are owners, and share one scope.
+        // Reusing another member's Idempotency-Key must not return that member's result. API keys without a role are owners, and share one scope.
         let text = if caller.has_role_key() { [caller.user(), &text].join("\0") } else { text };
         Draw::of_key(hmac::sign(&app.form_key, text.as_bytes()).as_ref()).with_fingerprint(self.fingerprint.clone())
+    }
+
+    /// [`Self::draw`] for a credential. It draws another one after each revocation that may have ended the first, and for each API key.
+    pub async fn draw_credential(&self, app: &App, caller: &Caller, what: &str) -> Result<Draw, Problem> {
+        if self.key.is_none() {
+            return Ok(Draw::fresh());
+        }
+        let settings = settings_of(app, caller.id()).await?.spec;
+        let creators = lineage::of_new(caller, &settings);
+        let revoked = settings.ended.iter().rev().find(|ended| creators.contains(&ended.source)).map_or(0, |ended| ended.at.as_micros());
+        Ok(self.draw(app, caller, &format!("{what} by {} after {revoked}", caller.key().id)))
     }
 
     /// The source of a new tenant's id and API key. No tenant scopes the idempotency key yet, so the client's address and the body do:

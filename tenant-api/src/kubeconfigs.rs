@@ -78,7 +78,7 @@ pub async fn create(
     headers: HeaderMap,
     sent: Sent<CredentialRequest>,
 ) -> Result<(StatusCode, Json<NewKubeconfig>), Problem> {
-    let mut draw = Idempotency::of_request(&headers, &sent.bytes)?.draw(&app, &caller, &format!("kubeconfig of {name}"));
+    let mut draw = Idempotency::of_request(&headers, &sent.bytes)?.draw_credential(&app, &caller, &format!("kubeconfig of {name}")).await?;
     let mut made = make(&app, &caller, &name, &sent.read()?, &mut draw).await?;
     crate::old_clients::adapt_server_url(&headers, &mut made.kubeconfig);
     Ok((StatusCode::CREATED, Json(made)))

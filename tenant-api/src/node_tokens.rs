@@ -103,7 +103,7 @@ pub async fn create(
     headers: HeaderMap,
     sent: Sent<NodeTokenRequest>,
 ) -> Result<(StatusCode, Json<NewNodeToken>), Problem> {
-    let mut draw = Idempotency::of_request(&headers, &sent.bytes)?.draw(&app, &caller, &format!("node token of {name}"));
+    let mut draw = Idempotency::of_request(&headers, &sent.bytes)?.draw_credential(&app, &caller, &format!("node token of {name}")).await?;
     let NodeTokenRequest { ttl_seconds, description } = sent.read()?;
     let made = make(&app, &caller, &name, &CredentialRequest { ttl_seconds, description }, &mut draw).await?;
     Ok((StatusCode::CREATED, Json(made)))

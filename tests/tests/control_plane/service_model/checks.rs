@@ -126,7 +126,7 @@ pub fn members<'a>(cluster: &'a Value, part: &str) -> &'a [Value] {
     cluster[part]["members"].as_array().map(Vec::as_slice).unwrap_or_default()
 }
 
-fn is_whole(cluster: &Value) -> bool {
+pub fn is_whole(cluster: &Value) -> bool {
     let (ordered, present) = (members(cluster, "spec"), members(cluster, "status"));
     let is_current = cluster["status"]["observedGeneration"] == cluster["metadata"]["generation"];
     if cluster["spec"]["suspended"] == true {

@@ -116,6 +116,11 @@ fn idempotency_keys_share_no_secret(own: &Account) {
     let [first, again, owners] = [&admin, &admin, &own.api].map(|caller| string(&post(caller, "/v1/clusters/shop/node-tokens", json!({}))["token"]));
     assert!(first == again && first != owners);
 
+    let plain = own.api.post("/v1/api-keys", json!({})).json();
+    let revoked = post(&own.api.with_bearer(&string(&plain["key"])), "/v1/clusters/shop/node-tokens", json!({}));
+    assert_eq!(delete(&own.api, &format!("/v1/api-keys/{}", string(&plain["id"]))).status, 204);
+    assert_ne!(post(&own.api, "/v1/clusters/shop/node-tokens", json!({}))["token"], revoked["token"]);
+
     let key = |role: &str| post(&own.api, "/v1/api-keys", json!({"role": role}));
     let viewer = key("viewer");
     assert_eq!(key("viewer")["key"], viewer["key"]);

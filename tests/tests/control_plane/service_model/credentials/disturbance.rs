@@ -7,6 +7,7 @@ use wheelhouse_tests::identity::SOON;
 use wheelhouse_tests::process::HOSTS;
 use wheelhouse_tests::until;
 
+use super::super::checks::is_whole;
 use super::creation::{DEFAULT, Kind, RBAC, answered};
 use super::{Cluster, Credential, State, Stopped, World};
 
@@ -54,7 +55,10 @@ impl World {
         let cluster = self.running_cluster()?;
         let name = &self.clusters[cluster].name;
         match how {
-            Stopped::Suspended => self.until_done(&["cluster", "suspend", name, "--wait=1m"]),
+            Stopped::Suspended => {
+                self.until_done(&["cluster", "suspend", name]);
+                until("it is suspended", SOON, || is_whole(&self.object(cluster)).then_some(()));
+            }
             Stopped::Deleted => self.until_done(&["cluster", "delete", name, "--yes", "--wait=1m"]),
         }
         self.clusters[cluster].stopped = Some(how);

@@ -180,8 +180,11 @@ impl World {
         for holder in &mut self.holders {
             holder.state = tried(&format!("{} after {after:?}", holder.name), holder.state, || verdict(&holder.api, "/v1/whoami", 200, 401));
         }
-        for (index, cluster) in self.clusters.iter_mut().enumerate().filter(|(_, cluster)| cluster.stopped.is_none()) {
-            let object = self.company.service.operator().object(&["cluster", &cluster.name, "-n", &format!("tenant-{}", self.account.id)]);
+        for index in 0..self.clusters.len() {
+            if self.clusters[index].stopped.is_some() {
+                continue;
+            }
+            let (object, cluster) = (self.object(index), &mut self.clusters[index]);
             let replicas: Vec<_> = super::checks::members(&object, "spec").iter().map(|member| member["replicaID"].clone()).collect();
             for (number, credential) in self.credentials.iter_mut().enumerate().filter(|(_, credential)| credential.cluster == index) {
                 // A revocation must reach every replica. Otherwise they take turns.
@@ -198,6 +201,11 @@ impl World {
             }
             cluster.moments.push(jiff::Timestamp::now().to_string());
         }
+    }
+
+    /// What the operator sees of a cluster.
+    fn object(&self, cluster: usize) -> serde_json::Value {
+        self.company.service.operator().object(&["cluster", &self.clusters[cluster].name, "-n", &format!("tenant-{}", self.account.id)])
     }
 
     /// One of the indexes below `count` that `is_fit`.

@@ -47,11 +47,14 @@ impl World {
     pub(super) fn repeat(&mut self) -> Option<()> {
         let index = self.pick(self.credentials.len(), |world, index| {
             let credential = &world.credentials[index];
-            let can_ask = world.holders[credential.holder].state == State::Works && world.clusters[credential.cluster].stopped.is_none();
-            can_ask && credential.state == State::Refused && matches!(credential.kind, Kind::Kubeconfig | Kind::NodeToken)
+            world.clusters[credential.cluster].stopped.is_none()
+                && credential.state == State::Refused
+                && matches!(credential.kind, Kind::Kubeconfig | Kind::NodeToken)
         })?;
         let credential = &self.credentials[index];
-        self.request(credential.kind, credential.cluster, credential.holder, &credential.id);
+        // A script keeps its Idempotency-Key when it gets another API key.
+        let holder = Some(credential.holder).filter(|holder| self.holders[*holder].state == State::Works).unwrap_or(0);
+        self.request(credential.kind, credential.cluster, holder, &credential.id);
         Some(())
     }
 
