@@ -48,9 +48,8 @@ pub async fn serve(kubeconfig: &str, listen: SocketAddr, name: &str, reads_for_a
         tokio::spawn(async move {
             let piped = async {
                 let may_snapshot = snapshots_for_all || local_peer::is_this_user(client, local.local_addr()?).await;
-                // Other systems do not tell whose a connection is.
-                if !may_snapshot && !reads_for_all && cfg!(target_os = "linux") {
-                    eprintln!("refused {client}, which is not a process of yours; --reads-for-all admits it");
+                if !may_snapshot && !reads_for_all {
+                    eprintln!("refused {client}, which is not known to be a process of yours; --reads-for-all admits it");
                     return Ok((0, 0));
                 }
                 let connector = if may_snapshot { with_snapshots } else { sealed };
