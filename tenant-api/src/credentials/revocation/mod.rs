@@ -6,6 +6,7 @@
 //!
 //! The first step decides, and it also stops a key's cluster tokens, which outlive its object. If the request ends after it, the fleet deletes the keys, and the clusters follow the settings by themselves.
 
+mod group;
 mod plan;
 
 use axum::Json;
@@ -14,7 +15,7 @@ use axum::http::StatusCode;
 use serde_json::Value;
 use wheelhouse_client::ListOptions;
 use wheelhouse_kinds::fleet::account_settings::ended::key_source;
-use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, member_name};
+use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, Member, member_name};
 use wheelhouse_kinds::fleet::{ApiKey, Role};
 use wheelhouse_tenant_types::{IssuedCredential, IssuedCredentials, KeyChoice, Revocation, UserQuery};
 
@@ -38,20 +39,48 @@ pub(crate) async fn revoke(app: &App, caller: &Caller, subject: Subject<'_>, opt
         // An empty name would select all keys that are not logins.
         Subject::Logins(user) => member_name(user).map(drop).map_err(|message| Problem::invalid("user", message))?,
         Subject::Creator(name) => issued::check_creator(name)?,
-        Subject::Key(_) | Subject::Member(_) => {}
+        Subject::Key(_) | Subject::Member(_) | Subject::InGroup(..) => {}
     }
+    let before = settings_of(app, caller.id()).await?.spec;
     let (source, mut found) = in_account(app, caller, subject, options).await?;
     if options.keep_credentials {
         let IssuedCredentials { items, kept, failures, .. } = issued::of_source(app, caller, Some(&source)).await?;
         found.extend(IssuedCredentials { items, kept, failures, ..IssuedCredentials::default() });
     } else {
-        found.extend(ledger::apply(app, caller, settings_of(app, caller.id()).await?.spec.last_stamp()).await?);
+        found.extend(in_clusters(app, caller).await?);
+        let is_subject = |member: &&Member| member.user.is_empty() && matches!(subject, Subject::Member(id) if id == member.id());
+        if let Some(group) = before.members.iter().find(is_subject) {
+            found.extend(of_users_in(app, caller, group, &before, options).await?);
+        }
     }
     if !found.revoked.is_empty() {
         record::difference("credentials", &found.revoked.iter().map(ToString::to_string).collect::<Vec<_>>(), &Value::Null);
         record::access_changed();
     }
     Ok(found)
+}
+
+async fn in_clusters(app: &App, caller: &Caller) -> Result<IssuedCredentials, Problem> {
+    ledger::apply(app, caller, settings_of(app, caller.id()).await?.spec.last_stamp()).await
+}
+
+/// Ends the credentials of a removed group's users that do not name the group.
+async fn of_users_in(
+    app: &App,
+    caller: &Caller,
+    removed: &Member,
+    before: &AccountSettingsSpec,
+    options: &Revocation,
+) -> Result<IssuedCredentials, Problem> {
+    let (left, keys) = (issued::of_source(app, caller, None).await?.items, all_keys(caller).await?);
+    let (users, mut revoked) = (group::users(&removed.group, before, &keys, &left), Vec::new());
+    for user in &users {
+        revoked.extend(in_account(app, caller, Subject::InGroup(user, &removed.grant), options).await?.1.revoked);
+    }
+    if !users.is_empty() {
+        revoked.extend(in_clusters(app, caller).await?.revoked);
+    }
+    Ok(IssuedCredentials { revoked, ..IssuedCredentials::default() })
 }
 
 /// Also returns the subject's name as a creator.

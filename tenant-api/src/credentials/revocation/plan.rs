@@ -2,9 +2,9 @@
 
 use axum::http::StatusCode;
 use wheelhouse_base::Timestamp;
-use wheelhouse_kinds::fleet::ApiKey;
 use wheelhouse_kinds::fleet::account_settings::AccountSettingsSpec;
 use wheelhouse_kinds::fleet::account_settings::ended::{Ended, group_source, groups_among, key_source, user_among};
+use wheelhouse_kinds::fleet::{ApiKey, Grant};
 use wheelhouse_tenant_types::{KeyChoice, Revocation};
 
 use crate::auth::lineage::Creators;
@@ -25,6 +25,8 @@ pub enum Subject<'a> {
     Logins(&'a str),
     /// The member with this ID.
     Member(&'a str),
+    /// A user who has lost this role with a group.
+    InGroup(&'a str, &'a Grant),
     /// All that stems from this user or key, whether that still exists or not.
     Creator(&'a str),
 }
@@ -110,15 +112,20 @@ impl<'a> Request<'a> {
             Subject::Member(id) => {
                 let index = settings.members.iter().position(|member| member.id() == id).ok_or_else(|| Problem::not_found("member", id))?;
                 let member = settings.members.remove(index);
-                let logins = keys.filter(|key| key.is_login() && key.spec.user == member.user && !key.is_expired(self.now));
-                let mut groups: Vec<String> =
-                    logins.flat_map(|login| groups_among(&settings.group_sources(&login.spec.groups)).collect::<Vec<_>>()).collect();
-                groups.sort();
-                groups.dedup();
                 let source = if member.user.is_empty() { group_source(&member.group) } else { member.user };
-                Ok((Ended { role: Some(member.grant), groups, ..Ended::of(source) }, Vec::new()))
+                Ok((self.losing(source, member.grant, settings), Vec::new()))
             }
+            Subject::InGroup(user, grant) => Ok((self.losing(user.to_owned(), grant.clone(), settings), Vec::new())),
         }
+    }
+
+    fn losing(&self, source: String, role: Grant, settings: &AccountSettingsSpec) -> Ended {
+        let logins = self.keys.iter().filter(|key| key.is_login() && key.spec.user == source && !key.is_expired(self.now));
+        let mut groups: Vec<String> =
+            logins.flat_map(|login| groups_among(&settings.group_sources(&login.spec.groups)).collect::<Vec<_>>()).collect();
+        groups.sort();
+        groups.dedup();
+        Ended { role: Some(role), groups, ..Ended::of(source) }
     }
 }
 

@@ -63,6 +63,28 @@ fn a_removal_or_a_lower_role_names_the_access_that_remains() {
 }
 
 #[test]
+fn removing_a_group_ends_keys_that_name_only_their_user() {
+    let company = Company::start();
+    let account = company.account("acme");
+    let [sre, dev] = ["sre", "dev"].map(|group| account.add_group(group, "owner", &["*"]));
+    let (operator, namespace) = (company.service.operator(), format!("tenant-{}", account.id));
+    let keys = [("ann", "sre"), ("bob", "dev")].map(|(user, group)| {
+        let login = account.log_in(user, &[group]);
+        let key = post(&login, "/v1/api-keys", &json!({}));
+        operator.run(&["annotate", "apikey", text(&key["id"]), "-n", &namespace, "fleet.wheelhouse.dev/created-by-"]).ok();
+        if user == "bob" {
+            operator.run(&["delete", "apikey", text(&login.get("/v1/whoami").json()["keyId"]), "-n", &namespace]).ok();
+        }
+        account.api.with_bearer(text(&key["key"]))
+    });
+    let statuses = [sre, dev].map(|member| {
+        account.remove_member(&member);
+        keys.each_ref().map(|key| key.get("/v1/whoami").status)
+    });
+    assert_eq!(statuses, [[401, 200], [401, 401]]);
+}
+
+#[test]
 fn the_console_asks_about_created_keys_and_a_keys_expiry_ends_its_tokens() {
     let company = Company::start();
     let account = company.account("acme");
