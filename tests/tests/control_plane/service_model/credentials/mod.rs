@@ -159,7 +159,7 @@ impl World {
 
     fn take(&mut self, operation: Operation) {
         self.step += 1;
-        match operation {
+        let taken = match operation {
             Operation::AddPerson => self.add_person(),
             Operation::CreateKey => self.create_key(),
             Operation::Create(kind) => self.create(kind),
@@ -174,6 +174,11 @@ impl World {
             Operation::KillHost => self.kill_host(),
             Operation::Recover => self.recover(),
         };
+        // Otherwise most steps would find no cluster until a wake is drawn.
+        if taken.is_none() {
+            eprintln!("  nothing fits; waking the clusters instead");
+            self.wake();
+        }
     }
 
     fn check(&mut self, after: Operation) {
