@@ -56,12 +56,14 @@ fn only_its_tenant_and_the_tenant_api_write_the_settings(stored: &Stored<'_>) {
 fn expired_and_revoked_keys_go_and_then_their_entries(stored: &Stored<'_>) {
     let now = SystemClock.now();
     let after = |seconds: i64| api_time(Timestamp::from_secs(now.as_secs() + seconds));
-    for (name, seconds) in [("lasts", 3600), ("revoked", 3600), ("expires", 3)] {
-        stored.put("ApiKey", name, &json!({"tenant": stored.account, "hash": "0".repeat(64), "expiresAt": after(seconds)}));
-    }
+    let put_key = |name, seconds| stored.put("ApiKey", name, &json!({"tenant": stored.account, "hash": "0".repeat(64), "expiresAt": after(seconds)}));
+    put_key("lasts", 3600);
+    put_key("revoked", 3600);
     // It has only just ended. One that is long overdue waits an hour, in case the clock is wrong.
     let old = api_time(Timestamp::from_secs(SystemClock.now().as_secs() - REVOKED_FOR.as_secs().cast_signed() - 30));
     stored.put("AccountSettings", "settings", &json!({"revoked": [{"key": "old", "at": old}, {"key": "revoked", "at": after(0)}]}));
+    // After the settings, which would overwrite the entry of its expiry.
+    put_key("expires", 3);
 
     until("both keys are deleted", SOON, || ["revoked", "expires"].into_iter().all(|name| stored.get("apikeys", name).is_null()).then_some(()));
     let kept = json!([{"key": "revoked", "at": after(0)}, {"key": "expires", "at": after(3)}]);
