@@ -253,7 +253,10 @@ async function story(browser) {
   await row.locator("summary").click();
   await look(page, "api-keys-revoke");
   await row.getByRole("button", { name: /^Revoke/ }).click();
-  await page.getByText("no longer works").waitFor();
+  await page.getByRole("heading", { name: /^Revoke API key/ }).waitFor();
+  await look(page, "api-keys-choice");
+  await page.getByRole("button", { name: "Revoke them too" }).click();
+  await page.getByText("Revoked 2 credentials").waitFor();
   await other.waitForURL((url) => url.pathname === "/sign-in");
   say("revoking a key signed its other user out, whose page was open");
 
