@@ -63,7 +63,8 @@ impl VolumeBackups {
         if !volume.copies.is_open() || volume.mode == Mode::Off {
             return Ok(None);
         }
-        let mut ticket = Ticket { order, is_live: volume.mode == Mode::Live, ..Ticket::default() };
+        let mut ticket =
+            Ticket { order, is_live: volume.mode == Mode::Live, is_last: volume.leaving.is_some_and(|last| last > 0), ..Ticket::default() };
         let opened = match volume.copies.attempts {
             MAX_ATTEMPTS.. => Err(refusal(format!("the agent of node {} began it {MAX_ATTEMPTS} times, and never reported a result", volume.node))),
             _ => self.open_repository(volume, &mut ticket).await,

@@ -4,6 +4,7 @@ mod backup;
 mod columns;
 pub mod copies;
 pub(crate) mod defaults;
+pub mod disk;
 pub mod matching;
 pub mod node_disk;
 pub mod reconcile;

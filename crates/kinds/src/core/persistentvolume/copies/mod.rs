@@ -7,6 +7,7 @@
 //!
 //! A node can edit its own Node, so the annotation there only wakes the agent. The PersistentVolume decides.
 
+pub mod departure;
 mod id;
 pub mod protocol;
 #[cfg(test)]
@@ -95,6 +96,8 @@ pub struct Volume {
     pub claim: String,
     pub mode: Mode,
     pub copies: Copies,
+    /// Set while its machine waits for its [last copy](departure), to the number of that order, or to 0 before it is given.
+    pub leaving: Option<u64>,
 }
 
 impl Mode {
@@ -174,6 +177,7 @@ impl Volume {
             claim: claim.name().to_owned(),
             mode: Mode::of(claim),
             copies: Copies::of(volume),
+            leaving: volume.annotation(departure::LEAVING_ANNOTATION).map(|order| order.parse().unwrap_or(0)),
         })
     }
 

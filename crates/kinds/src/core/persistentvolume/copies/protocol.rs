@@ -36,6 +36,9 @@ pub struct Ticket {
     pub is_new: bool,
     /// Pods are not paused.
     pub is_live: bool,
+    /// It is the [last copy](super::departure): it must fail if a pod uses the volume, and must not fail for lack of room for a mirror.
+    #[serde(default)]
+    pub is_last: bool,
 }
 
 /// The result of an order.
