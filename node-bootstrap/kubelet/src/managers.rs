@@ -7,6 +7,7 @@
 //! A restarted agent calls `prepare` again for running pods, and `release` for pods that it never prepared, so both must be idempotent.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
@@ -92,6 +93,8 @@ pub struct VolumeUsage {
     pub name: String,
     pub claim: Option<String>,
     pub space: Space,
+    /// Set if the volume is one directory of that filesystem, whose other files are not its own.
+    pub directory: Option<PathBuf>,
 }
 
 /// The parts of the kubelet that a manager can use.

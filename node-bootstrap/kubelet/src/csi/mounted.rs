@@ -88,7 +88,7 @@ impl Mounted {
             // No event: volume health is alpha in Kubernetes, and drivers report false alarms.
             tracing::debug!(volume = self.volume.name, condition = condition.message, "driver reports an abnormal volume");
         }
-        Some(VolumeUsage { name: self.volume.name_in_pod.clone(), claim: self.volume.claim.clone(), space: space(&stats)? })
+        Some(VolumeUsage { name: self.volume.name_in_pod.clone(), claim: self.volume.claim.clone(), space: space(&stats)?, directory: None })
     }
 
     async fn expand(&self, mounter: &Mounter, state: &mut State) {

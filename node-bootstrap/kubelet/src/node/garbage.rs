@@ -9,7 +9,7 @@ use super::machine::Space;
 use crate::cri::Image;
 
 /// Upstream's `--image-gc-high-threshold` and `--image-gc-low-threshold`, in per cent of the disk.
-const HIGH: u64 = 85;
+pub const HIGH: u64 = 85;
 const LOW: u64 = 80;
 /// `--minimum-image-ttl-duration`: an image that was just pulled is about to be used.
 pub const LEAST_AGE: Duration = Duration::from_secs(120);

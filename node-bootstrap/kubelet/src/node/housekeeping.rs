@@ -191,7 +191,12 @@ impl Housekeeping {
         known.note(&images, &used, now);
         let max_age = self.config.containers.image_maximum_gc_age.filter(|_| self.shared.is_complete());
         let expired = max_age.map(|age| known.expired(&images, &used, age, now)).unwrap_or_default();
-        let surplus = known.surplus(&images, &used, measured.images.unwrap_or(measured.disk), pressed, now);
+        let mut surplus = known.surplus(&images, &used, measured.images.unwrap_or(measured.disk), pressed, now);
+        // On a disk this full, a volume has a mirror only during its copy, which must cost no image.
+        let folder = self.runtime.folders().await.unwrap_or_default().images.unwrap_or_else(|| self.config.root.clone());
+        if !pressed && self.trash.as_ref().is_some_and(|trash| trash.has_mirrors_on(&folder)) {
+            surplus.clear();
+        }
         for id in expired.iter().chain(surplus.iter().filter(|id| !expired.contains(id))) {
             match self.runtime.remove_image(id).await {
                 Ok(()) => tracing::info!(image = id, "removed an unused image"),

@@ -20,6 +20,7 @@ use super::certificates::Certificates;
 use super::cgroup;
 use super::id_ranges::IdRanges;
 use super::images;
+use super::pauses::{self, Thawed};
 use super::references::ReferenceReader;
 use super::remembered::Freshness;
 use super::sandbox_queue;
@@ -86,6 +87,10 @@ struct Pulled {
 pub(super) struct Refusal {
     reason: String,
     message: String,
+}
+
+async fn thawed(pod: &Pod) -> Thawed {
+    pauses::thawed(meta(&pod.metadata.uid)).await
 }
 
 fn retried(usual_reason: &'static str) -> impl Fn(Retry) -> Refusal {
@@ -160,7 +165,9 @@ impl Executor {
             Action::StopContainer { id, name, grace, why } => self.stop(pod, runtime, (id, name), *grace, why).await,
             Action::Resize { containers, .. } => self.resize(pod, containers).await,
             Action::RemoveContainer { id } => self.remove_container(pod, runtime, id).await,
-            Action::StopSandbox { id } => self.runtime.stop_sandbox(id).await.map_err(|error| refusal("FailedKillPod")(text(error))),
+            Action::StopSandbox { id } => {
+                thawed(pod).await.run(pauses::COMMAND, self.runtime.stop_sandbox(id)).await.map_err(|error| refusal("FailedKillPod")(text(error)))
+            }
             Action::RemoveSandbox { id } => self.runtime.remove_sandbox(id).await.map_err(|error| refusal("")(text(error))),
             Action::CleanUp => self.clean_up(pod).await,
         };
@@ -231,8 +238,14 @@ impl Executor {
             return Ok(claimed);
         }
         let claimed = self.references.claimed(pod).await?;
-        if let Err(error) = claim_record::write(&folder, &claimed) {
-            tracing::warn!(pod = crate::spec::full_name(pod), %error, "failed to record the volumes of a pod");
+        match if is_running { claim_record::write(&folder, &claimed) } else { claim_record::acquire(&folder, &claimed) } {
+            Err(error) if error.kind() == std::io::ErrorKind::ResourceBusy => {
+                // Under an older agent both pods may have run, and their records would now block each other.
+                let _ = claim_record::remove(&folder);
+                return Err(error.to_string());
+            }
+            Err(error) => tracing::warn!(pod = crate::spec::full_name(pod), %error, "failed to record the volumes of a pod"),
+            Ok(()) => {}
         }
         Ok(claimed)
     }
@@ -289,7 +302,8 @@ impl Executor {
                 let cause = format!("FQDN {name} is too long ({limit} characters is the max, {} characters requested)", name.len());
                 return Err(format!("failed to construct FQDN from pod hostname and cluster domain, {cause}"));
             }
-            sandbox_queue::run(&self.sandboxes, self.runtime.run_sandbox(config, handler)).await.map_err(text)
+            let run = async { thawed(pod).await.run(pauses::START, self.runtime.run_sandbox(config, handler)).await };
+            sandbox_queue::run(&self.sandboxes, run).await.map_err(text)
         };
         if let Err(why) = made.await {
             let message = format!("Failed to create pod sandbox: {why}");
@@ -342,19 +356,17 @@ impl Executor {
         // Neither a pull nor a hook holds others up: both may take as long as they like.
         // So may a start that waits for an NFS server.
         let turn = if nfs::is_used(&self.folder(pod)) { None } else { Some(self.starts.acquire().await) };
-        let made = self.create(pod, runtime, &wanted, attempt, sandbox_id, &pulled).await;
-        let id = match made {
+        let made = Box::pin(async {
+            let id = self.create(pod, runtime, &wanted, attempt, sandbox_id, &pulled).await?;
+            self.runtime.start_container(&id).await.map(|_| id).map_err(|error| refusal("RunContainerError")(text(error)))
+        });
+        let id = match thawed(pod).await.run(pauses::START, made).await {
             Ok(id) => id,
             Err(Refusal { reason, message }) => {
                 self.container_event(pod, name, EventType::Warning, "Failed", format!("Error: {message}"));
                 return Err(Refusal { reason, message });
             }
         };
-        if let Err(error) = self.runtime.start_container(&id).await {
-            let message = text(error);
-            self.container_event(pod, name, EventType::Warning, "Failed", format!("Error: {message}"));
-            return Err(refusal("RunContainerError")(message));
-        }
         drop(turn);
         self.container_event(pod, name, EventType::Normal, "Started", "Container started".to_owned());
         if let Some(hook) = wanted.lifecycle.as_ref().and_then(|lifecycle| lifecycle.post_start.as_ref()) {
@@ -372,7 +384,7 @@ impl Executor {
     }
 
     async fn hook(&self, pod: &Pod, target: &Target, hook: &LifecycleHandler, limit: Duration) -> Result<(), String> {
-        if let Some(warning) = self.prober.hook(target, hook, limit).await? {
+        if let Some(warning) = thawed(pod).await.run(pauses::COMMAND, self.prober.hook(target, hook, limit)).await? {
             self.event(pod, EventType::Warning, "LifecycleHTTPFallback", warning);
         }
         Ok(())
@@ -437,7 +449,7 @@ impl Executor {
         let mut claimed = self.references.last_claimed(pod).await.map_err(&failed)?;
         if claims::used_by(wanted.clone()).any(|volume| claims::is_late(pod, &volume)) {
             claimed = self.references.add_claimed(pod, claimed).await.map_err(&failed)?;
-            claim_record::write(&self.folder(pod), &claimed).map_err(|error| failed(text(error)))?;
+            claim_record::acquire(&self.folder(pod), &claimed).map_err(|error| failed(text(error)))?;
             self.managers.mount(pod, &claimed).await.map_err(retried("CreateContainerConfigError"))?;
         }
         let volumes = self.volumes(pod, &ips, &references, &tokens, &claimed).await.map_err(&failed)?;
@@ -539,7 +551,7 @@ impl Executor {
             let _ = tokio::time::timeout(grace.saturating_sub(started.elapsed()), turn).await;
         }
         let left = grace.saturating_sub(started.elapsed()).max(LEAST_GRACE);
-        self.runtime.stop_container(id, left).await.map_err(|error| refusal("FailedKillPod")(text(error)))
+        thawed(pod).await.run(pauses::COMMAND, self.runtime.stop_container(id, left)).await.map_err(|error| refusal("FailedKillPod")(text(error)))
     }
 
     /// The pod as a whole is let loose first and held to its new limits last, so that no order of changes within it can fail.
@@ -586,6 +598,7 @@ impl Executor {
         }
         self.managers.release(pod).await.map_err(retried("FailedCleanUp"))?;
         tear_down(&self.folder(pod)).await.map_err(failed)?;
+        claim_record::remove(&self.folder(pod)).map_err(failed)?;
         self.references.forget(meta(&pod.metadata.uid));
         let _timer = self.runtime.instruments.cgroup("destroy");
         cgroup::remove(pod, &self.facts.load_full()).await.map_err(failed)?;

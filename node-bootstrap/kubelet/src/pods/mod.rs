@@ -12,6 +12,7 @@ pub mod files;
 mod id_ranges;
 mod images;
 mod manager;
+pub mod pauses;
 pub mod pressure;
 mod pull;
 mod references;

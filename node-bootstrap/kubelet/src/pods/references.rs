@@ -86,7 +86,7 @@ impl ReferenceReader {
             let claim = self.claim(pod, &name).await.map_err(|error| format!("failed to fetch PVC {namespace}/{name}: {error}"))?;
             let claim = claim.ok_or_else(|| format!("persistentvolumeclaim \"{name}\" not found"))?;
             let bound = claims::bound_volume(pod, volume, &claim)?;
-            let found = self.volume(pod, bound).await.map_err(|error| format!("failed to fetch PV {bound}: {error}"))?;
+            let found = self.volume(bound).await.map_err(|error| format!("failed to fetch PV {bound}: {error}"))?;
             let found = found.ok_or_else(|| format!("persistentvolume \"{bound}\" not found"))?;
             claims::check(pod, volume, &claim, &found)?;
             claimed.insert(volume.name.clone(), found);
@@ -115,8 +115,9 @@ impl ReferenceReader {
         self.objects.find(meta(&pod.metadata.uid), &place).await
     }
 
-    async fn volume(&self, pod: &Pod, name: &str) -> Result<Option<PersistentVolume>, ClientError> {
-        self.objects.find(meta(&pod.metadata.uid), &Place::new("", "persistentvolumes", "", name)).await
+    /// Never an older answer, which may lack the mark of a volume that is leaving.
+    async fn volume(&self, name: &str) -> Result<Option<PersistentVolume>, ClientError> {
+        self.client.api("", "v1", "persistentvolumes", "").find(name).await
     }
 
     pub(super) async fn runtime_class(&self, pod: &Pod, name: &str) -> Result<Option<RuntimeClass>, ClientError> {

@@ -23,6 +23,7 @@ use wheelhouse_schema::Gate;
 use super::back_off;
 use super::executor::{Executor, pod_ip};
 use super::manager::Shared;
+use super::pauses;
 use super::remembered::Freshness;
 use crate::lifecycle::resize::{self, Allocated};
 use crate::lifecycle::{self, Action, Decision, Ending, Memory, Outcome, ProbeFacts, Stage, Why, conditions, status};
@@ -416,7 +417,7 @@ impl Worker {
             let mut count = Count::default();
             let warn = |reason, message| executor.container_event(&pod, &target.container.name, EventType::Warning, reason, message);
             loop {
-                let answer = executor.prober.probe(&target, &probe).await;
+                let answer = pauses::thawed(meta(&pod.metadata.uid)).await.run(pauses::COMMAND, executor.prober.probe(&target, &probe)).await;
                 if let Err(ProbeError::Unknown(why)) = &answer {
                     warn("Unhealthy", format!("{} probe errored and resulted in unknown state: {why}", kind.name()));
                     tokio::time::sleep(probes::period(&probe)).await;

@@ -26,6 +26,8 @@ use super::route::Named;
 use crate::cri::{CriError, api};
 use crate::lifecycle;
 use crate::pods::PodView;
+use crate::pods::pauses::{self, Thawed};
+use crate::spec::meta;
 
 /// For each direction of a stream.
 const BUFFER: usize = 16 << 10;
@@ -60,6 +62,8 @@ pub(super) enum Kind {
 }
 
 pub(super) async fn serve(state: &Arc<State>, kind: Kind, named: &Named, query: &Query, request: Request<Incoming>) -> Answer {
+    let uid = state.shared.named(&named.namespace, &named.pod).map(|view| meta(&view.pod.metadata.uid).to_owned());
+    let thawed = pauses::thawed(&uid.unwrap_or_default()).await;
     let url = match place(state, kind, named, query).await {
         Ok(url) => url,
         Err(refusal) => return *refusal,
@@ -67,7 +71,7 @@ pub(super) async fn serve(state: &Arc<State>, kind: Kind, named: &Named, query: 
     if !is_upgrade(&request) {
         return answer::text(StatusCode::BAD_REQUEST, "Upgrade request required");
     }
-    match join(state, request, &url).await {
+    match join(state, request, &url, thawed).await {
         Ok(answer) => answer,
         Err(why) => {
             tracing::info!(?kind, pod = named.pod, why, "failed to connect to the runtime's streaming server");
@@ -131,7 +135,7 @@ fn is_upgrade<B>(request: &Request<B>) -> bool {
 }
 
 /// Sends the request on to `url` and joins the two connections once both have changed over.
-async fn join(state: &Arc<State>, mut request: Request<Incoming>, url: &str) -> Result<Answer, String> {
+async fn join(state: &Arc<State>, mut request: Request<Incoming>, url: &str, thawed: Thawed) -> Result<Answer, String> {
     let uri: Uri = url.parse().map_err(|error: http::uri::InvalidUri| error.to_string())?;
     let authority = uri.authority().ok_or("the runtime's streaming URL has no host")?.to_string();
     let stream = TcpStream::connect(&authority).await.map_err(|error| error.to_string())?;
@@ -162,10 +166,13 @@ async fn join(state: &Arc<State>, mut request: Request<Incoming>, url: &str) -> 
     *changed.headers_mut() = std::mem::take(reply.headers_mut());
     let mut stop = state.tasks.stop_signal();
     state.tasks.spawn("stream", async move {
-        let (Ok(runtime), Ok(client)) = tokio::join!(from_runtime, from_client) else { return };
-        let (mut runtime, mut client) = (TokioIo::new(runtime), TokioIo::new(client));
-        // Either end may leave at any time.
-        let _ = stop.or(copy_bidirectional_with_sizes(&mut client, &mut runtime, BUFFER, BUFFER)).await;
+        let relay = async {
+            let (Ok(runtime), Ok(client)) = tokio::join!(from_runtime, from_client) else { return };
+            let (mut runtime, mut client) = (TokioIo::new(runtime), TokioIo::new(client));
+            // Either end may leave at any time.
+            let _ = stop.or(copy_bidirectional_with_sizes(&mut client, &mut runtime, BUFFER, BUFFER)).await;
+        };
+        thawed.run(pauses::COMMAND, relay).await;
     });
     Ok(changed)
 }

@@ -40,10 +40,13 @@ pub(super) struct Volume {
     pub(super) used: Footprint,
 }
 
-impl From<VolumeUsage> for Volume {
-    fn from(VolumeUsage { name, claim, space }: VolumeUsage) -> Self {
-        let used = Footprint { bytes: space.size.saturating_sub(space.available), inodes: space.inodes.saturating_sub(space.inodes_free) };
-        Self { name, claim, space, used }
+impl Volume {
+    async fn of(VolumeUsage { name, claim, space, directory }: VolumeUsage) -> Option<Self> {
+        let used = match directory {
+            Some(directory) => spawn_blocking(move || local_storage::measure(&directory)).await.ok()?,
+            None => Footprint { bytes: space.size.saturating_sub(space.available), inodes: space.inodes.saturating_sub(space.inodes_free) },
+        };
+        Some(Self { name, claim, space, used })
     }
 }
 
@@ -104,7 +107,7 @@ async fn measure_stale(state: Arc<State>) {
 
 async fn measure(state: &State, pod: &Pod) -> Vec<Volume> {
     let managed = timeout(CALL_TIMEOUT, state.managers.volume_usage(pod)).await.unwrap_or_default();
-    let mut volumes: Vec<Volume> = managed.into_iter().map(Volume::from).collect();
+    let mut volumes: Vec<Volume> = stream::iter(managed).filter_map(Volume::of).collect().await;
     let directory = local_storage::empty_dir_root(&state.config, pod);
     let names: Vec<String> = local_storage::empty_dirs(pod).map(|volume| volume.name.clone()).collect();
     for name in names {

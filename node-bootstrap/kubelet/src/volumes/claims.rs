@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use k8s_openapi::api::core::v1::{Container, PersistentVolume, PersistentVolumeClaim, Pod, Volume};
+use wheelhouse_kinds::core::persistentvolume::copies::departure::LEAVING_ANNOTATION;
 
 use crate::lifecycle::{Role, all_containers};
 use crate::spec::meta;
@@ -70,7 +71,7 @@ pub fn bound_volume<'a>(pod: &Pod, volume: &Volume, claim: &'a PersistentVolumeC
     bound.filter(|name| !name.is_empty()).ok_or_else(|| format!("PVC {namespace}/{name} is not bound"))
 }
 
-/// Checks that the PersistentVolume is bound to this claim, and that containers use it as its volume mode requires.
+/// Checks that the PersistentVolume is bound to this claim and is not leaving, and that containers use it as its volume mode requires.
 pub fn check(pod: &Pod, volume: &Volume, claim: &PersistentVolumeClaim, bound: &PersistentVolume) -> Result<(), String> {
     let holder = bound.spec.as_ref().and_then(|spec| spec.claim_ref.as_ref()).and_then(|holder| holder.uid.as_ref());
     if holder != claim.metadata.uid.as_ref() {
@@ -80,6 +81,9 @@ pub fn check(pod: &Pod, volume: &Volume, claim: &PersistentVolumeClaim, bound: &
             meta(&pod.metadata.namespace),
             meta(&claim.metadata.name)
         ));
+    }
+    if bound.metadata.annotations.as_ref().is_some_and(|all| all.contains_key(LEAVING_ANNOTATION)) {
+        return Err(format!("PV {} gets its last copy before its machine is removed, and no pod may mount it", meta(&bound.metadata.name)));
     }
     for (container, _) in pod.spec.iter().flat_map(all_containers) {
         if is_block(bound) && container.volume_mounts.iter().flatten().any(|mount| mount.name == volume.name) {
@@ -119,6 +123,13 @@ mod tests {
         let bound = |kind: &str| json!({"metadata": {}, "spec": {kind: {"path": "/disk"}}});
         let claimed = from_value(json!({"reader": bound("local"), "writer": bound("local"), "host": bound("hostPath")})).unwrap();
         assert_eq!(volumes.map(|(name, _)| is_read_only_local(&pod, &claimed, &places, Path::new(name))), [true, false, false]);
+    }
+
+    #[test]
+    fn no_pod_gets_a_volume_that_is_leaving() {
+        let bound = from_value(json!({"metadata": {"name": "pv", "annotations": {LEAVING_ANNOTATION: "0"}}})).unwrap();
+        let refusal = check(&Pod::default(), &Volume::default(), &PersistentVolumeClaim::default(), &bound).unwrap_err();
+        assert_eq!(refusal, "PV pv gets its last copy before its machine is removed, and no pod may mount it");
     }
 
     #[test]

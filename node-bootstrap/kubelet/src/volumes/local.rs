@@ -9,6 +9,7 @@ use tokio::sync::Mutex;
 
 use super::claims::{self, Claimed};
 use super::local_device::LocalDevice;
+use super::mounts;
 use super::nfs::Export;
 use crate::managers::VolumeUsage;
 use crate::node::machine;
@@ -45,9 +46,9 @@ impl LocalVolume {
         let turn = self.measuring.try_lock_owned().ok()?;
         let measured = tokio::task::spawn_blocking(move || {
             let _turn = turn;
-            machine::space(&self.path)
+            (machine::space(&self.path), Some(self.path).filter(|path| !mounts::is_mount_point(path)))
         });
-        let space = tokio::time::timeout(TIMEOUT, measured).await.ok()?.ok().filter(|space| space.size > 0)?;
-        Some(VolumeUsage { name: self.name_in_pod, claim: self.claim, space })
+        let (space, directory) = tokio::time::timeout(TIMEOUT, measured).await.ok()?.ok().filter(|(space, _)| space.size > 0)?;
+        Some(VolumeUsage { name: self.name_in_pod, claim: self.claim, space, directory })
     }
 }

@@ -121,6 +121,10 @@ impl Trash {
         self.state.lock().is_mirrored = is_mirrored;
     }
 
+    pub fn has_mirrors_on(&self, path: &Path) -> bool {
+        self.state.lock().is_mirrored && self.shares_disk_with(path)
+    }
+
     /// Erases the oldest volume that is due, if any. Under disk pressure all are due.
     pub fn sweep(&self, is_disk_short: bool) -> Option<Erasure> {
         self.save_clock();
