@@ -2,6 +2,7 @@
 //!
 //! `machine.json` says which machine last ran the node. Other IDs together with another address mean a copy. Either alone also happens to one machine,
 //! after a repair or with DHCP. The agent then watches the node's Lease before it starts, because only another machine can be renewing it.
+//! A copy that starts while the node is off is found by its disk's [`generation`].
 
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -15,8 +16,8 @@ use wheelhouse_client::Client;
 use wheelhouse_kubelet::config::LEASE_EVERY;
 use wheelhouse_kubelet::node::machine;
 
-use crate::changes;
 use crate::layout::{Layout, NodeFile};
+use crate::{changes, generation};
 
 /// How long an unchanged machine waits for the control plane before it starts without it.
 const API_TIMEOUT: Duration = Duration::from_secs(5);
@@ -26,13 +27,17 @@ const POLL: Duration = Duration::from_secs(1);
 
 /// This machine is not the one that runs the node.
 #[derive(Debug, thiserror::Error)]
-#[error(
-    "node {name} belongs to another machine{place}, and this one is a copy or has been replaced; run `wheelhouse-node leave` here, which leaves that node \
-     alone, and join under another name; if the other machine is gone for good, run the join command again instead"
-)]
-pub struct NotThisMachine {
-    name: String,
-    place: String,
+pub enum NotThisMachine {
+    #[error(
+        "node {name} belongs to another machine{place}, and this one is a copy or has been replaced; run `wheelhouse-node leave` here, which leaves that node \
+         alone, and join under another name; if the other machine is gone for good, run the join command again instead"
+    )]
+    Copy { name: String, place: String },
+    #[error(
+        "this disk is an earlier image of node {0}, and its volumes lack the later writes; start the machine that has the node's latest disk; to \
+         continue from this image instead, run the join command again"
+    )]
+    Behind(String),
 }
 
 /// What tells one machine from another. An empty ID is unknown.
@@ -84,29 +89,30 @@ impl Identity {
         }
     }
 
-    /// Fails if the node is another machine's. A machine that has changed waits for the control plane.
+    /// Fails if the node is another machine's, or has a later disk. A machine that has changed waits for the control plane.
     pub async fn check(&self, layout: &Layout, node_name: &str, client: &Client) -> Result<(), NotThisMachine> {
         let refuse = |owner: &Self| {
-            Err(NotThisMachine { name: node_name.to_owned(), place: owner.address.map(|address| format!(" at {address}")).unwrap_or_default() })
+            Err(NotThisMachine::Copy { name: node_name.to_owned(), place: owner.address.map(|address| format!(" at {address}")).unwrap_or_default() })
         };
         let recorded = Self::recorded(layout);
         let relation = recorded.as_ref().map(|recorded| self.relation(recorded));
-        match (&recorded, &relation) {
+        let is_same_boot = match (&recorded, &relation) {
             (Some(recorded), Some(Relation::Other)) => return refuse(recorded),
-            (Some(recorded), Some(Relation::Same)) if recorded.boot_id == self.boot_id => return Ok(()),
-            _ => {}
-        }
+            (Some(recorded), Some(Relation::Same)) => recorded.boot_id == self.boot_id,
+            _ => false,
+        };
         let Some(node) = read_node(client, node_name, relation == Some(Relation::Unsure)).await else { return Ok(()) };
-        let Some(owner) = Self::of_node(&node) else { return Ok(()) };
-        // If an earlier release has joined, the Node is the only record.
-        if recorded.is_none() && self.relation(&owner) == Relation::Other {
-            return refuse(&owner);
+        if let Some(owner) = Self::of_node(&node).filter(|_| !is_same_boot) {
+            // If an earlier release has joined, the Node is the only record.
+            if recorded.is_none() && self.relation(&owner) == Relation::Other {
+                return refuse(&owner);
+            }
+            if self.has_rival(client, &node).await {
+                Self { is_elsewhere: true, ..owner.clone() }.record(layout);
+                return refuse(&owner);
+            }
         }
-        if self.has_rival(client, &node).await {
-            Self { is_elsewhere: true, ..owner.clone() }.record(layout);
-            return refuse(&owner);
-        }
-        Ok(())
+        if generation::is_behind(layout, &node) { Err(NotThisMachine::Behind(node_name.to_owned())) } else { Ok(()) }
     }
 
     /// Whether another machine runs this Node right now. Machines from one image may have the same IDs and the same name.

@@ -22,7 +22,7 @@ use crate::run::{self, RunError};
 use crate::stock::skew::{self, SkewError};
 use crate::transport::{IdentityError, NodeTransport, anonymous};
 use crate::trust::{self, TrustError};
-use crate::{changes, check, clock, containerd, doubts, overlap, ports, processes, registration, warnings};
+use crate::{changes, check, clock, containerd, doubts, generation, overlap, ports, processes, registration, warnings};
 
 /// Between attempts at an endpoint that does not answer.
 const RETRY: Duration = Duration::from_secs(1);
@@ -246,7 +246,7 @@ async fn enrol(layout: &Layout, known: Option<&NodeFile>, file: &NodeFile, flags
             return Err(error.into());
         }
         if is_copy(layout, file, flags).await {
-            take_over(&client, &file.node_name).await?;
+            take_over(&client, layout, &file.node_name).await?;
             machine.record(layout);
         }
         return update_node(&client, layout, known, file).await;
@@ -261,7 +261,7 @@ async fn enrol(layout: &Layout, known: Option<&NodeFile>, file: &NodeFile, flags
     }
     let identity = credentials::obtain(&client, &file.node_name, &Purpose::Client).await?;
     let client = Client::new(NodeTransport::new(target, ca.clone(), &identity)?);
-    refuse_duplicate(&client, &file.node_name, &machine).await?;
+    let node = refuse_duplicate(&client, &file.node_name, &machine).await?;
     // A node that only needs a new certificate must get it, whatever else is wrong with it.
     if known.is_none() {
         admit(&client, layout, file).await?;
@@ -269,7 +269,7 @@ async fn enrol(layout: &Layout, known: Option<&NodeFile>, file: &NodeFile, flags
     layout.save(&layout.ca(), &ca)?;
     layout.save(&layout.client(), &identity)?;
     machine.record(layout);
-    Ok(())
+    Ok(generation::catch_up(layout, &node.unwrap_or_default())?)
 }
 
 /// Fails if this machine would not become the node that the flags describe, or would lose a network by it.
@@ -299,9 +299,9 @@ async fn is_copy(layout: &Layout, file: &NodeFile, flags: &Join) -> bool {
 }
 
 /// A copy may become the node once the original is silent.
-async fn take_over(client: &Client, name: &str) -> Result<(), JoinError> {
-    let node: Option<Node> = client.api("", "v1", "nodes", "").find(name).await.map_err(JoinError::Ask)?;
-    if node.is_some_and(|node| identity::is_alive(&node)) { Err(JoinError::Copy(name.to_owned())) } else { Ok(()) }
+async fn take_over(client: &Client, layout: &Layout, name: &str) -> Result<(), JoinError> {
+    let node: Node = client.api("", "v1", "nodes", "").find(name).await.map_err(JoinError::Ask)?.unwrap_or_default();
+    if identity::is_alive(&node) { Err(JoinError::Copy(name.to_owned())) } else { Ok(generation::catch_up(layout, &node)?) }
 }
 
 /// Whether the cluster has retired the CA of this node's certificate, and now has the CA that the command names.
@@ -320,15 +320,15 @@ async fn missed_rotation(layout: &Layout, file: &NodeFile, flags: &Join) -> bool
     retired && find(&flags.ca_cert_hash).await.is_ok()
 }
 
-/// A node of this name on another machine that is alive would be taken over silently.
-async fn refuse_duplicate(client: &Client, name: &str, machine: &Identity) -> Result<(), JoinError> {
-    let Some(node) = client.api("", "v1", "nodes", "").find::<Node>(name).await.map_err(JoinError::Ask)? else { return Ok(()) };
+/// A node of this name on another machine that is alive would be taken over silently. Returns the Node that this machine may have.
+async fn refuse_duplicate(client: &Client, name: &str, machine: &Identity) -> Result<Option<Node>, JoinError> {
+    let Some(node) = client.api("", "v1", "nodes", "").find::<Node>(name).await.map_err(JoinError::Ask)? else { return Ok(None) };
     let status = node.status.clone().unwrap_or_default();
     let info = status.node_info.unwrap_or_default();
     let ready = status.conditions.iter().flatten().any(|condition| condition.type_ == "Ready" && condition.status == "True");
     let own = machine::read();
     let same = info.machine_id.is_empty() || info.machine_id == own.machine_id && info.system_uuid == own.system_uuid;
-    if (ready && !same) || machine.has_rival(client, &node).await { Err(JoinError::Duplicate(name.to_owned())) } else { Ok(()) }
+    if (ready && !same) || machine.has_rival(client, &node).await { Err(JoinError::Duplicate(name.to_owned())) } else { Ok(Some(node)) }
 }
 
 fn node_file(flags: &Join) -> Result<NodeFile, JoinError> {

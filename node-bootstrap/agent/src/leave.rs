@@ -152,7 +152,7 @@ async fn stop_agent(layout: &Layout) {
 }
 
 /// Stops and removes every pod. What the agent asked the runtime for last may only come into being now, so nothing must be found twice in a row.
-async fn stop_pods(layout: &Layout, file: &NodeFile) {
+pub(crate) async fn stop_pods(layout: &Layout, file: &NodeFile) {
     let runtime = Runtime::new(&layout.socket(file));
     let config = layout.kubelet(file, &ClusterNetwork::default(), String::new());
     let (started, mut was_empty) = (tokio::time::Instant::now(), false);

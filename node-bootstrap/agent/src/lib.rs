@@ -24,6 +24,7 @@ pub mod containerd;
 pub mod credentials;
 mod dns_port;
 mod doubts;
+mod generation;
 mod health;
 mod identity;
 pub mod image;

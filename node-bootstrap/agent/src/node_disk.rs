@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 use tokio::sync::watch;
 use wheelhouse_client::informer::{Objects, Resource, keep};
 use wheelhouse_client::{Client, ClientError, ListOptions, PatchKind};
+use wheelhouse_kinds::core::persistentvolume::disk::{DISK_ANNOTATION, Disk};
 use wheelhouse_kinds::core::persistentvolume::node_disk::{self, DIRECTORY_ANNOTATION, ENABLED_LABEL, Step};
 use wheelhouse_kinds::core::persistentvolume::trash::{self, ERASE_PREFIX, LIST_ANNOTATION};
 use wheelhouse_kubelet::volumes::trash::Trash;
@@ -39,6 +40,8 @@ pub struct NodeDisk {
     pub trash: Arc<Trash>,
     /// The id of the node's cluster.
     pub cluster: String,
+    /// What the Node reports about the disk. While its sender lives, the Node offers no volumes before the first value.
+    pub report: watch::Receiver<Option<Disk>>,
 }
 
 impl NodeDisk {
@@ -54,6 +57,7 @@ impl NodeDisk {
     }
 
     async fn serve(&self, mut node: watch::Receiver<Option<ObjectMeta>>, steps: &[Step]) {
+        let mut report = self.report.clone();
         loop {
             let current = node.borrow_and_update().clone();
             if let Some(current) = current
@@ -61,8 +65,10 @@ impl NodeDisk {
             {
                 tracing::warn!(error = &error as &dyn std::error::Error, "failed to report node-disk volumes; retrying");
             }
-            if let Ok(Err(_closed)) = tokio::time::timeout(RETRY, node.changed()).await {
-                return;
+            tokio::select! {
+                Ok(()) = node.changed() => {}
+                Ok(()) = report.changed() => {}
+                () = tokio::time::sleep(RETRY) => {}
             }
         }
     }
@@ -70,7 +76,9 @@ impl NodeDisk {
     /// Executes the requests with one of `steps`, and replies. Public for the node groups' simulation.
     #[doc(hidden)]
     pub async fn reconcile(&self, node: &ObjectMeta, steps: &[Step]) -> Result<(), ClientError> {
-        let mut metadata = if steps.contains(&Step::Create) { advertisement(node, &self.root) } else { Value::Null };
+        let disk = self.report.borrow().clone();
+        let advertises = steps.contains(&Step::Create) && (disk.is_some() || self.report.has_changed().is_err());
+        let mut metadata = if advertises { advertisement(node, &self.root, disk.as_ref()) } else { Value::Null };
         let mut pending = node_disk::requests(node);
         let to_erase: Vec<&str> = if steps.contains(&Step::Delete) { trash::to_erase(node).collect() } else { Vec::new() };
         for &volume in &to_erase {
@@ -129,11 +137,14 @@ impl NodeDisk {
 }
 
 /// The metadata that the Node lacks, or null. A label that a user set to `false` is kept.
-fn advertisement(node: &ObjectMeta, root: &Path) -> Value {
+fn advertisement(node: &ObjectMeta, root: &Path, disk: Option<&Disk>) -> Value {
     let mut metadata = Value::Null;
     let root = root.display().to_string();
     if node.annotations.as_ref().and_then(|all| all.get(DIRECTORY_ANNOTATION)) != Some(&root) {
         metadata["annotations"][DIRECTORY_ANNOTATION] = root.into();
+    }
+    if disk.is_some() && Disk::in_meta(node).as_ref() != disk {
+        metadata["annotations"][DISK_ANNOTATION] = json!(disk).to_string().into();
     }
     if !node.labels.as_ref().is_some_and(|all| all.contains_key(ENABLED_LABEL)) {
         metadata["labels"][ENABLED_LABEL] = "true".into();
@@ -276,6 +287,14 @@ mod tests {
     #[test]
     fn node_that_opted_out_keeps_its_label() {
         let node = ObjectMeta { labels: Some([(ENABLED_LABEL.into(), "false".into())].into()), ..ObjectMeta::default() };
-        assert_eq!(advertisement(&node, Path::new("/v")), json!({"annotations": {DIRECTORY_ANNOTATION: "/v"}}));
+        assert_eq!(advertisement(&node, Path::new("/v"), None), json!({"annotations": {DIRECTORY_ANNOTATION: "/v"}}));
+    }
+
+    #[test]
+    fn disk_is_reported_in_the_patch_that_offers_volumes_and_only_once() {
+        let disk = Disk { capacity_bytes: 100, available_bytes: 50, unable: None };
+        let node: ObjectMeta = serde_json::from_value(advertisement(&ObjectMeta::default(), Path::new("/v"), Some(&disk))).unwrap();
+        assert_eq!(Disk::in_meta(&node).as_ref(), Some(&disk));
+        assert_eq!(advertisement(&node, Path::new("/v"), Some(&disk)), Value::Null);
     }
 }

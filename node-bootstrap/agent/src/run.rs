@@ -22,8 +22,9 @@ use crate::authority::{self, Follower};
 use crate::changes;
 use crate::containerd::{self, ContainerdError};
 use crate::credentials::{self, Purpose};
+use crate::generation;
 use crate::health::{self, Health};
-use crate::identity::Identity;
+use crate::identity::{Identity, NotThisMachine};
 use crate::ipv6_address;
 use crate::kubelet_dir;
 use crate::layout::{Layout, LayoutError};
@@ -137,7 +138,8 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
         (trash, sweeper)
     };
     let (trash, sweeper) = sweep(owners.directory.clone());
-    let copies = VolumeCopies { layout: layout.clone(), file: file.clone(), client: client.clone(), owners: owners.clone(), sweeper };
+    let (report, disk_report) = watch::channel(None);
+    let copies = VolumeCopies { layout: layout.clone(), file: file.clone(), client: client.clone(), owners: owners.clone(), sweeper, report };
     tasks.spawn("copies of volumes", copies.run(tasks.stop_signal()));
     for directory in owners.other_directories(&layout.volumes()) {
         sweep(directory);
@@ -191,7 +193,8 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
         let parts = Parts { layout: &layout, file: &file, network: &network, client: &client, metrics: &metrics, tasks: &tasks, failures: &failures };
         let missing = parts.start(holder, dns_listening, reporter).await?;
         let Owners { directory: root, cluster } = owners.clone();
-        let disk = NodeDisk { client: client.clone(), node_name: file.node_name.clone(), root, trash: Arc::clone(&trash), cluster };
+        let disk =
+            NodeDisk { client: client.clone(), node_name: file.node_name.clone(), root, trash: Arc::clone(&trash), cluster, report: disk_report };
         tasks.spawn("node-disk volumes", disk.run(tasks.stop_signal()));
         let (tunnel_up, has_tunnel) = watch::channel(false);
         tasks.spawn("tunnel", wheelhouse_tunnel::run(layout.tunnel(&file, client.clone()), api_listening, tunnel_up, tasks.stop_signal()));
@@ -241,10 +244,15 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
         }
         processes::own_program().map(Some).map_err(RunError::Upgrade)
     };
+    let counting = async {
+        upgrade::trial_ended(&layout).await;
+        generation::count(&layout, &file.node_name, &client).await;
+    };
     let mut requested = std::pin::pin!(shutdown::requested());
     let ended = tokio::select! {
         ended = running => ended,
         restarted = restarting => restarted,
+        () = counting => Err(RunError::OtherMachine(NotThisMachine::Behind(file.node_name.clone()).to_string())),
         requested = &mut requested => requested.map(|()| None).map_err(RunError::Signals),
     };
     if let Ok(Some(program)) = &ended {
@@ -264,6 +272,10 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
         tracing::warn!(%error, "pods may lack DNS and the API address until the agent runs again");
     }
     tasks.stop(wheelhouse_kubelet::STOP_GRACE).await;
+    if matches!(ended, Err(RunError::OtherMachine(_))) {
+        // The kubelet may have started pods on the old volumes.
+        crate::leave::stop_pods(&layout, &file).await;
+    }
     // `leave` may have taken the file over.
     if processes::agent(&layout).is_none() {
         let _ = std::fs::remove_file(layout.pid());

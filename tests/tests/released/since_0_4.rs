@@ -57,7 +57,7 @@ fn deleted_volume_returns(saved: &Saved, shop: &Kubectl) {
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     let (_running, stop) = stop_pair();
     let client = saved.time.client(&shop.kubeconfig());
-    runtime.spawn(NodeDisk { client, node_name: NODE.to_owned(), root, trash, cluster }.run(stop));
+    runtime.spawn(NodeDisk { client, node_name: NODE.to_owned(), root, trash, cluster, report: tokio::sync::watch::channel(None).1 }.run(stop));
     // A preview trusts only a node that reports, which is the kubelet's part.
     let ready = json!({"status": {"conditions": [{"type": "Ready", "status": "True", "lastHeartbeatTime": format!("{:.0}", saved.time.now())}]}});
     shop.run(&["patch", "node", NODE, "--subresource=status", "--patch", &ready.to_string()]).ok();

@@ -1,8 +1,8 @@
-//! Carries out the orders on the Node, one volume at a time, and owns the mirrors.
+//! Carries out the orders on the Node, one volume at a time.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
@@ -12,37 +12,44 @@ use serde::de::DeserializeOwned;
 use tokio::time::{sleep, timeout};
 use wheelhouse_client::{ClientError, TransportError};
 use wheelhouse_kinds::core::persistentvolume::copies::protocol::{self, Done, PATH, Report, Ticket};
-use wheelhouse_kinds::core::persistentvolume::node_disk::{claim_uid, volume_name};
 
-use super::mirror::{Disturbed, Mirror};
+use super::mirror::{Check, Disturbed, Mirror};
+use super::mirrors::Mirrors;
 use super::pause::{Freezer, Pause, Pods};
 use super::relay::Relay;
-use super::restic::{self, Restic};
-use super::room::Room;
-use super::{MIRROR_PREFIX, OwnNode, RETRY, TREE, VolumeCopies, blocking, create_private, directories, remove};
+use super::restic::{self, Restic, Version};
+use super::survey::Survey;
+use super::{OwnNode, RETRY, VolumeCopies, blocking, create_private, directories, remove};
 
-/// Between two looks at the disk while there are mirrors. The trash's sweeper has the same.
-const SWEEP_INTERVAL: Duration = Duration::from_secs(2);
-/// For beginning and ending. No mirror is removed meanwhile, so it is short, and the request is repeated.
+/// For beginning and ending. The request is then repeated.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// Pauses for one copy. A pod that starts during one is not paused, and is in the next.
 const MAX_PAUSES: usize = 3;
+/// How long files may keep changing while no pod has mounted the volume. The kubelet applies a pod's `fsGroup` before that.
+const MOUNT_TIMEOUT: Duration = Duration::from_secs(60);
+const MOUNT_POLL: Duration = Duration::from_millis(500);
 
 pub struct Copier<'a> {
     parts: &'a VolumeCopies,
+    mirrors: &'a Mirrors,
     node: OwnNode,
     /// By volume, the last order that needs nothing more.
     answered: BTreeMap<String, u64>,
-    mirrors: BTreeMap<String, Mirror>,
     /// A result that the cluster has not received yet.
     unreported: Option<(String, Report)>,
     /// The last volume that had its turn.
     last: String,
-    /// Mirrors that could not be removed. They must not hold back evictions for ever.
-    stuck: BTreeSet<PathBuf>,
 }
 
-/// A mirror that is ready for restic.
+/// One order that is being carried out.
+struct Job<'a> {
+    volume: &'a str,
+    ticket: &'a Ticket,
+    relay: &'a Relay,
+    version: Version,
+}
+
+/// The state of a volume that restic gets.
 struct Captured {
     at: Instant,
     bytes: u64,
@@ -50,24 +57,20 @@ struct Captured {
 }
 
 impl<'a> Copier<'a> {
-    pub fn new(parts: &'a VolumeCopies, node: OwnNode) -> Self {
-        Self { parts, node, answered: BTreeMap::new(), mirrors: BTreeMap::new(), unreported: None, last: String::new(), stuck: BTreeSet::new() }
+    pub fn new(parts: &'a VolumeCopies, mirrors: &'a Mirrors, node: OwnNode) -> Self {
+        Self { parts, mirrors, node, answered: BTreeMap::new(), unreported: None, last: String::new() }
     }
 
     pub async fn run(mut self) {
         // The last agent and its guard may both have been killed during a pause.
-        for (volume, _) in self.on_disk() {
-            self.parts.pods().using(&volume).unwrap_or_default().iter().for_each(Freezer::thaw);
+        for volume in self.mirrors.volumes() {
+            self.parts.pods().using(&volume).unwrap_or_default().values().flatten().for_each(Freezer::thaw);
         }
         loop {
             let orders = self.node.borrow_and_update().as_ref().map(protocol::orders);
-            let has_mirrors = self.sweep(orders.as_ref()).await;
             match self.step(&orders.unwrap_or_default()).await {
                 Ok(true) => {}
-                Ok(false) => tokio::select! {
-                    _ = self.node.changed() => {}
-                    () = sleep(SWEEP_INTERVAL), if has_mirrors => {}
-                },
+                Ok(false) => drop(self.node.changed().await),
                 Err(error) => {
                     tracing::warn!(volume = self.last, %error, "failed to reach the cluster about a copy; retrying");
                     sleep(RETRY).await;
@@ -118,38 +121,16 @@ impl<'a> Copier<'a> {
         self.node.borrow().as_ref().is_some_and(|node| protocol::orders(node).contains_key(volume))
     }
 
-    async fn copy(&mut self, volume: &str, ticket: &Ticket) -> Result<Done, String> {
-        restic::version().await?;
-        let (root, room) = (&self.parts.owners.directory, self.parts.room());
+    async fn copy(&self, volume: &str, ticket: &Ticket) -> Result<Done, String> {
+        let (version, root) = (restic::version().await?, &self.parts.owners.directory);
         if !root.join(volume).is_dir() || !self.parts.owners.may_delete(volume) {
             return Err(format!("the node does not have the directory {}", root.join(volume).display()));
         }
-        let directory = root.join(format!("{MIRROR_PREFIX}{}", claim_uid(volume).unwrap_or_default()));
         let relay = Relay::bind(self.parts.transfer_client()?, format!("{PATH}copy/{volume}/")).await;
         let relay = relay.map_err(|error| format!("failed to listen on loopback for restic: {error}"))?;
-        self.parts.sweeper.trash.set_mirrored(true);
-        let captured = match self.capture(volume, &directory, ticket.is_live).await {
-            Ok(captured) => captured,
-            Err(error) => {
-                if error.kind() == ErrorKind::StorageFull {
-                    self.remove(volume, directory).await;
-                }
-                return Err(error.to_string());
-            }
-        };
-        let restic = Restic { relay: &relay, password: &ticket.password, directory: &directory, room: &room };
-        let uploading = async {
-            if ticket.is_new {
-                restic.init().await?;
-            }
-            restic.backup(volume).await
-        };
-        let mut node = self.node.clone();
-        let is_withdrawn = async { drop(node.wait_for(|node| node.as_ref().is_some_and(|node| !protocol::orders(node).contains_key(volume))).await) };
-        tokio::select! {
-            uploaded = uploading => uploaded?,
-            () = is_withdrawn => return Err("the order was withdrawn".to_owned()),
-        }
+        let job = Job { volume, ticket, relay: &relay, version };
+        let captured = if ticket.is_last { self.copy_in_place(&job).await } else { self.copy_mirror(&job).await };
+        let captured = captured.map_err(|error| error.to_string())?;
         let (mut done, progress) = (Done::default(), relay.progress());
         (done.files, done.uploaded_bytes, done.bytes) = (progress.files.into_iter().collect(), progress.uploaded_bytes, captured.bytes);
         done.pause_millis = u64::try_from(captured.pause.as_micros().div_ceil(1000)).unwrap_or(u64::MAX);
@@ -157,77 +138,87 @@ impl<'a> Copier<'a> {
         Ok(done)
     }
 
-    async fn capture(&mut self, volume: &str, directory: &Path, is_live: bool) -> io::Result<Captured> {
-        // Somebody may have removed it to free the disk.
-        let known = self.mirrors.remove(volume).filter(|_| directory.join(TREE).is_dir());
-        let mut mirror = known.unwrap_or_else(|| Mirror::new(&self.parts.owners.directory.join(volume), &directory.join(TREE)));
-        let (name, directory, pods, room) = (volume.to_owned(), directory.to_owned(), self.parts.pods(), self.parts.room());
+    async fn copy_mirror(&self, job: &Job<'_>) -> io::Result<Captured> {
+        let lease = self.mirrors.lease(job.volume).await?;
+        let (volume, directory, pods, is_live) = (job.volume.to_owned(), lease.directory.clone(), self.parts.pods(), job.ticket.is_live);
         // The thread stops, and thaws the pods, once this future is dropped.
         let running = Arc::new(());
-        let is_wanted = Arc::downgrade(&running);
-        let (mirror, captured) = blocking(move || {
-            let is_stopping = || is_wanted.strong_count() == 0;
-            let captured = prepare(&directory).and_then(|()| capture(&mut mirror, (!is_live).then_some((&pods, &name)), &room, &is_stopping));
-            Ok((mirror, captured))
-        })
-        .await?;
-        self.mirrors.insert(volume.to_owned(), mirror);
-        captured
+        let (is_wanted, check_disk) = (Arc::downgrade(&running), lease.check());
+        let check =
+            move || if is_wanted.strong_count() == 0 { Err(io::Error::new(ErrorKind::Interrupted, "the agent is stopping")) } else { check_disk() };
+        let fill = move |mirror: &mut Mirror| prepare(&directory).and_then(|()| capture(mirror, (!is_live).then_some((&pods, &volume)), &check));
+        let captured = lease.fill(fill).await?;
+        let (relay, password, version) = (job.relay, &job.ticket.password, job.version);
+        self.upload(job, &Restic { relay, password, version, directory: &lease.directory, in_place: None, check_disk: &lease.check() }).await?;
+        Ok(captured)
     }
 
-    /// Removes the mirrors that no order needs, and all of them if the disk is short. Returns whether any are left.
-    async fn sweep(&mut self, orders: Option<&BTreeMap<String, u64>>) -> bool {
-        self.parts.sweeper.trash.set_mirrored(!self.on_disk().is_empty());
-        for (volume, directory) in self.on_disk() {
-            if self.parts.room().is_short() || orders.is_some_and(|orders| !orders.contains_key(&volume)) {
-                self.remove(&volume, directory).await;
+    /// Writes nothing to the volumes' disk, so it works on a full one.
+    async fn copy_in_place(&self, job: &Job<'_>) -> io::Result<Captured> {
+        let (at, before) = (Instant::now(), self.survey(job.volume).await?);
+        let (directory, path) = (self.parts.layout.run().join("last-copy"), self.parts.owners.directory.join(job.volume));
+        create_private(&directory)?;
+        let (relay, password, version) = (job.relay, &job.ticket.password, job.version);
+        self.upload(job, &Restic { relay, password, version, directory: &directory, in_place: Some(&path), check_disk: &|| Ok(()) }).await?;
+        if self.survey(job.volume).await? != before {
+            return Err(io::Error::other("its files changed during its last copy, so a process on the node still writes to the volume"));
+        }
+        Ok(Captured { at, bytes: before.bytes, pause: Duration::ZERO })
+    }
+
+    /// Fails while a pod uses the volume.
+    async fn survey(&self, volume: &str) -> io::Result<Survey> {
+        let (pods, volume, path) = (self.parts.pods(), volume.to_owned(), self.parts.owners.directory.join(volume));
+        let check_unused = move || match pods.using(&volume)?.into_keys().next() {
+            Some(uid) => Err(io::Error::other(format!("the pod with the uid {uid} still uses the volume, so a last copy would miss its writes"))),
+            None => Ok(()),
+        };
+        blocking(move || check_unused().and_then(|()| Survey::of(&path)).and_then(|survey| check_unused().map(|()| survey))).await
+    }
+
+    async fn upload(&self, job: &Job<'_>, restic: &Restic<'_>) -> io::Result<()> {
+        let uploading = async {
+            if job.ticket.is_new {
+                restic.init().await?;
             }
+            restic.backup(job.volume).await
+        };
+        let mut node = self.node.clone();
+        let is_withdrawn =
+            async { drop(node.wait_for(|node| node.as_ref().is_some_and(|node| !protocol::orders(node).contains_key(job.volume))).await) };
+        tokio::select! {
+            uploaded = uploading => uploaded.map_err(io::Error::other),
+            () = is_withdrawn => Err(io::Error::other("the order was withdrawn")),
         }
-        let has_mirrors = !self.on_disk().is_empty();
-        self.parts.sweeper.trash.set_mirrored(has_mirrors);
-        has_mirrors
-    }
-
-    async fn remove(&mut self, volume: &str, directory: PathBuf) {
-        self.mirrors.remove(volume);
-        let (root, path) = (self.parts.owners.directory.clone(), directory.clone());
-        if let Err(error) = blocking(move || remove(&root, &path)).await {
-            tracing::warn!(volume, %error, "failed to remove a volume's mirror");
-            self.stuck.insert(directory);
-        }
-    }
-
-    /// The volumes that have mirrors, with their directories.
-    fn on_disk(&self) -> Vec<(String, PathBuf)> {
-        let named = |path: PathBuf| Some((volume_name(path.file_name()?.to_str()?.strip_prefix(MIRROR_PREFIX)?), path));
-        directories(&self.parts.owners.directory, MIRROR_PREFIX).into_iter().filter(|path| !self.stuck.contains(path)).filter_map(named).collect()
     }
 }
 
 /// restic's cache has a folder for each repository, and keeps those of past weeks.
 fn prepare(directory: &Path) -> io::Result<()> {
-    create_private(directory)?;
     let cache = directory.join("cache");
     if directories(&cache, "").iter().filter(|path| path.is_dir()).count() > 1 { remove(directory, &cache) } else { Ok(()) }
 }
 
-/// Brings the mirror to one moment, at which it pauses the pods of the named volume. Without them, it makes one pass over the live files.
-fn capture(mirror: &mut Mirror, paused: Option<(&Pods, &str)>, room: &Room, is_stopping: &dyn Fn() -> bool) -> io::Result<Captured> {
-    let check = || if is_stopping() { Err(io::Error::new(ErrorKind::Interrupted, "the agent is stopping")) } else { room.check(0) };
-    let (at, bytes) = (Instant::now(), mirror.approach(&check)?);
+/// Brings the mirror to one moment, and pauses the pods of the named volume if they write to it. Without them, it makes one pass over the live files.
+fn capture(mirror: &mut Mirror, paused: Option<(&Pods, &str)>, check: Check<'_>) -> io::Result<Captured> {
+    let (at, bytes) = (Instant::now(), mirror.approach(check)?);
     let Some((pods, volume)) = paused else { return Ok(Captured { at, bytes, pause: Duration::ZERO }) };
-    let mut pauses = 0;
+    let (mut pauses, began) = (0, Instant::now());
     loop {
         // The first pass may have taken minutes, and the pause pays for what has changed since the last one.
-        mirror.approach(&check)?;
+        let (at, bytes) = (Instant::now(), mirror.approach(check)?);
+        if mirror.is_still() {
+            return Ok(Captured { at, bytes, pause: Duration::ZERO });
+        }
         let pause = Pause::begin(pods.using(volume)?)?;
         let at = Instant::now();
         let captured = mirror.capture(SystemTime::now(), &|| pause.as_ref().map_or(Ok(()), Pause::check).and_then(|()| check()));
-        let pause = pause.map_or(Duration::ZERO, |pause| pause.began.elapsed());
-        pauses += 1;
+        let pause = pause.map(|pause| pause.began.elapsed());
+        pauses += usize::from(pause.is_some());
         match captured {
-            Err(error) if Disturbed::is(&error) && pauses < MAX_PAUSES => {}
-            captured => return Ok(Captured { at, bytes: captured?, pause }),
+            Err(error) if Disturbed::is(&error) && pause.is_none() && began.elapsed() < MOUNT_TIMEOUT => std::thread::park_timeout(MOUNT_POLL),
+            Err(error) if Disturbed::is(&error) && pause.is_some() && pauses < MAX_PAUSES => {}
+            captured => return Ok(Captured { at, bytes: captured?, pause: pause.unwrap_or_default() }),
         }
     }
 }

@@ -8,21 +8,25 @@
 //! restic takes minutes for what a pause of seconds must capture, so it reads a mirror of the volume. To a database, the mirror looks like a crash.
 //! Live files would not do: restic reads each at another moment, and a database starts from such a copy without noticing that it is damaged.
 //!
-//! A mirror is only a cache. It is removed when the disk runs short, before the kubelet would evict a pod.
+//! A mirror is only a cache (`mirrors`). The last copy before a machine goes needs none, because the volume's pods have stopped (`survey`).
 
 mod copier;
 mod mirror;
+mod mirrors;
 mod pause;
 mod relay;
+mod report;
 mod restic;
 mod restorer;
 mod room;
 mod sparse;
+mod survey;
 
 use std::fs;
 use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::Node;
@@ -30,10 +34,12 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use tokio::sync::watch;
 use wheelhouse_client::informer::{Objects, Resource, keep};
 use wheelhouse_client::{Client, ListOptions};
+use wheelhouse_kinds::core::persistentvolume::disk::Disk;
 use wheelhouse_runtime::Stop;
 use wheelhouse_runtime::removal::{self, Loss};
 
 use self::copier::Copier;
+use self::mirrors::Mirrors;
 use self::pause::Pods;
 use self::restorer::Restorer;
 use self::room::Room;
@@ -64,6 +70,8 @@ pub(crate) struct VolumeCopies {
     pub owners: Owners,
     /// Knows how much of the volumes' disk must stay free.
     pub sweeper: Sweeper,
+    /// Receives what the Node is to report.
+    pub report: watch::Sender<Option<Disk>>,
 }
 
 impl VolumeCopies {
@@ -72,8 +80,14 @@ impl VolumeCopies {
         let own = ListOptions { field_selector: format!("metadata.name={}", self.file.node_name), ..ListOptions::default() };
         let publish = move |nodes: &Objects<Node>| drop(sender.send_replace(nodes.values().next().map(|node| node.metadata.clone())));
         let informer = keep(self.client.clone(), NODES, own, RETRY, publish);
-        let (copier, restorer) = (Copier::new(&self, node.clone()), Restorer::new(&self, node));
-        stop.or(async { tokio::join!(informer, Box::pin(copier.run()), Box::pin(restorer.run())) }).await;
+        let mirrors = Mirrors::new(&self.owners.directory, self.room(), Arc::clone(&self.sweeper.trash));
+        let (copier, restorer) = (Copier::new(&self, &mirrors, node.clone()), Restorer::new(&self, &mirrors, node.clone()));
+        let reporting = async {
+            // The previous build may return, and would leave a report that it cannot keep.
+            crate::upgrade::trial_ended(&self.layout).await;
+            report::measure(&self.room(), &mirrors, &self.report).await;
+        };
+        stop.or(async { tokio::join!(informer, Box::pin(copier.run()), Box::pin(restorer.run()), mirrors.sweep(node), reporting) }).await;
     }
 
     fn room(&self) -> Room {

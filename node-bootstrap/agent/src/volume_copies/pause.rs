@@ -2,6 +2,7 @@
 //!
 //! Three things thaw them: the agent when it is done, a second process when the agent dies or takes too long, and the agent's next start.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, ErrorKind};
 use std::os::unix::process::CommandExt;
@@ -10,6 +11,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use wheelhouse_kubelet::pods::cgroup::is_v2;
+use wheelhouse_kubelet::pods::pauses::{self, Paused};
 use wheelhouse_kubelet::spec::cgroups;
 use wheelhouse_kubelet::spec::settings::CgroupDriver;
 
@@ -40,6 +42,7 @@ pub enum Freezer {
 pub struct Pause {
     freezers: Vec<Freezer>,
     guard: Child,
+    _kubelet: Vec<Paused>,
     /// The guard thaws no earlier than [`LIMIT`] after this.
     pub began: Instant,
 }
@@ -49,14 +52,17 @@ impl Pods {
         Self { folders: kubelet_root.join("pods"), cgroup_root: cgroup_root.to_owned() }
     }
 
-    /// The cgroups of the pods that have mounted `volume`.
-    pub fn using(&self, volume: &str) -> io::Result<Vec<Freezer>> {
+    /// By uid, the cgroups of the pods that have mounted `volume`.
+    pub fn using(&self, volume: &str) -> io::Result<BTreeMap<String, Vec<Freezer>>> {
         let mounts = |uid: &String| self.folders.join(uid).join("volumes/kubernetes.io~local-volume").join(volume).symlink_metadata().is_ok();
-        let mut found = Vec::new();
-        for pod in names(&self.folders)?.iter().filter(|uid| mounts(uid)).map(|uid| format!("pod{uid}")) {
+        let mut found: BTreeMap<String, Vec<Freezer>> = BTreeMap::new();
+        for uid in names(&self.folders)?.into_iter().filter(mounts) {
+            let pod = format!("pod{uid}");
             for below in [&[pod.as_str()][..], &["burstable", &pod], &["besteffort", &pod]] {
                 let paths = [CgroupDriver::Cgroupfs, CgroupDriver::Systemd].map(|driver| cgroups::path(&self.cgroup_root, below, driver));
-                found.extend(paths.iter().map(|path| Freezer::at(path)).filter(|freezer| freezer.folder().is_dir()));
+                for freezer in paths.iter().map(|path| Freezer::at(path)).filter(|freezer| freezer.folder().is_dir()) {
+                    found.entry(uid.clone()).or_default().push(freezer);
+                }
             }
         }
         Ok(found)
@@ -105,8 +111,10 @@ impl Freezer {
 }
 
 impl Pause {
-    /// Returns once every process has stopped. `None` without freezers. It blocks.
-    pub fn begin(freezers: Vec<Freezer>) -> io::Result<Option<Self>> {
+    /// Returns once every process has stopped. `None` without pods. It blocks, and needs a thread of `spawn_blocking`.
+    pub fn begin(pods: BTreeMap<String, Vec<Freezer>>) -> io::Result<Option<Self>> {
+        let kubelet = tokio::runtime::Handle::current().block_on(futures::future::join_all(pods.keys().map(|uid| pauses::begin(uid))));
+        let freezers: Vec<Freezer> = pods.into_values().flatten().collect();
         let Some((_, _, thawed)) = freezers.first().map(Freezer::control) else { return Ok(None) };
         let began = Instant::now();
         let mut command = Command::new("sh");
@@ -114,7 +122,7 @@ impl Pause {
         // In a group of its own, so that a signal to the agent's group does not reach it.
         let guard = command.process_group(0).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn();
         let guard = guard.map_err(|error| io::Error::other(format!("failed to start sh, which thaws the pods if the agent dies: {error}")))?;
-        let pause = Self { freezers, guard, began };
+        let pause = Self { freezers, guard, _kubelet: kubelet, began };
         while pause.freezers.iter().map(Freezer::freeze).collect::<io::Result<Vec<bool>>>()?.contains(&false) {
             pause.check().map_err(|_| io::Error::new(ErrorKind::TimedOut, format!("its pods did not stop within {} s", LIMIT.as_secs())))?;
             std::thread::park_timeout(POLL);

@@ -17,7 +17,9 @@ use wheelhouse_base::{Backoff, Clock, SystemClock};
 use wheelhouse_client::PatchKind;
 use wheelhouse_kinds::core::persistentvolume::copies::protocol::{self, PATH, RESTORE, Source};
 use wheelhouse_kinds::core::persistentvolume::node_disk::{self, Step, claim_uid};
+use wheelhouse_kubelet::node::local_storage::Footprint;
 
+use super::mirrors::Mirrors;
 use super::relay::Relay;
 use super::restic::{self, Restic};
 use super::{OwnNode, RETRY, STAGING_PREFIX, TREE, VolumeCopies, blocking, create_private, directories, remove, sparse};
@@ -28,14 +30,15 @@ const BACKOFF: Backoff = Backoff { first: RETRY, max: Duration::from_secs(300) }
 
 pub struct Restorer<'a> {
     parts: &'a VolumeCopies,
+    mirrors: &'a Mirrors,
     node: OwnNode,
     /// By volume: the time of its next attempt, and the delay that led to it.
     waiting: BTreeMap<String, (Instant, Duration)>,
 }
 
 impl<'a> Restorer<'a> {
-    pub fn new(parts: &'a VolumeCopies, node: OwnNode) -> Self {
-        Self { parts, node, waiting: BTreeMap::new() }
+    pub fn new(parts: &'a VolumeCopies, mirrors: &'a Mirrors, node: OwnNode) -> Self {
+        Self { parts, mirrors, node, waiting: BTreeMap::new() }
     }
 
     pub async fn run(mut self) {
@@ -84,20 +87,26 @@ impl<'a> Restorer<'a> {
             let root = owners.directory.clone();
             return blocking(move || sync_names(&root)).await.map_err(failed);
         }
-        let restores_holes = restic::restores_holes(restic::version().await?);
+        let version = restic::version().await?;
         let (client, base) = (self.parts.transfer_client()?, format!("{PATH}restore/{volume}/"));
         let source: Source = client.request(Method::POST, &format!("{base}begin"), None, Bytes::new()).await.map_err(|error| error.to_string())?;
+        self.mirrors.give_way(source.bytes).await;
         // With holes, the files may take much less than their size.
-        room.check(if restores_holes { 0 } else { source.bytes }).map_err(|error| error.to_string())?;
+        let bytes = if restic::restores_holes(version) { 0 } else { source.bytes };
+        room.check_for(Footprint { bytes, inodes: 0 }).map_err(|error| error.to_string())?;
         // The restic of an agent that was killed may still write to its own directory.
         let name = format!("{STAGING_PREFIX}{}.{}", claim_uid(volume).unwrap_or_default(), SystemClock.now().as_micros());
         let staging = owners.directory.join(name);
         create_private(&staging).map_err(failed)?;
         let relay = Relay::bind(client, base).await.map_err(|error| format!("failed to listen on loopback for restic: {error}"))?;
-        Restic { relay: &relay, password: &source.password, directory: &staging, room: &room }.restore(&source.snapshot, restores_holes).await?;
+        // Every mirror goes by itself once this check would fail.
+        let check_disk = &|| if self.mirrors.exist() { Ok(()) } else { room.check() };
+        Restic { relay: &relay, password: &source.password, version, directory: &staging, in_place: None, check_disk }
+            .restore(&source.snapshot)
+            .await?;
         let tree = staging.join(TREE);
         let flushed = tree.clone();
-        blocking(move || finish(&flushed, !restores_holes)).await.map_err(failed)?;
+        blocking(move || finish(&flushed)).await.map_err(failed)?;
         // Not in that thread, which would go on if the request is withdrawn and its directory removed.
         publish(owners, volume, &tree).map_err(failed)?;
         let root = owners.directory.clone();
@@ -116,13 +125,11 @@ impl<'a> Restorer<'a> {
 }
 
 /// Afterwards a power cut cannot take a part of the tree.
-fn finish(tree: &Path, digs_holes: bool) -> io::Result<()> {
+fn finish(tree: &Path) -> io::Result<()> {
     if !tree.symlink_metadata()?.is_dir() {
         return Err(io::Error::other("the copy has no directory of a volume"));
     }
-    if digs_holes {
-        sparse::dig_holes(tree)?;
-    }
+    sparse::dig_holes(tree)?;
     Ok(rustix::fs::syncfs(File::open(tree)?)?)
 }
 

@@ -24,6 +24,11 @@ use std::time::{Duration, SystemTime};
 use rustix::fs::{AtFlags, CWD, Dir, FileType, Mode, OFlags, Stat, fstat, fstatfs, mknodat, open, openat, readlinkat, statat, syncfs};
 use wheelhouse_runtime::removal::{self, Loss};
 
+pub use self::content::{next_data, shares_blocks};
+
+pub const OTHER_FILESYSTEM: &str = "another filesystem is mounted there";
+pub const GARBLED_LINK: &str = "the link's target is not UTF-8, which restic would store wrongly";
+
 /// Some filesystems keep whole seconds, and all take times from a clock that lags by a tick.
 const TIME_GRAIN: Duration = Duration::from_millis(1100);
 /// ext4, XFS and Btrfs, which change a file's times at the first write to a clean page. tmpfs does not.
@@ -42,6 +47,7 @@ pub struct Mirror {
     hasher: RandomState,
     /// When the last flush began.
     flushed: Option<SystemTime>,
+    is_still: bool,
 }
 
 /// A file changed while the volume's pods were paused.
@@ -64,6 +70,8 @@ struct Pass<'a> {
     buffers: content::Buffers,
     entries: u64,
     bytes: u64,
+    /// An entry had a stamp that was not trusted, or vanished.
+    has_changes: bool,
 }
 
 /// Where an entry is in the volume and in the mirror.
@@ -86,13 +94,15 @@ struct At {
 impl Mirror {
     /// `target` may have any content. Its parent must exist.
     pub fn new(volume: &Path, target: &Path) -> Self {
-        Self { volume: volume.to_owned(), target: target.to_owned(), trusted: HashSet::new(), hasher: RandomState::new(), flushed: None }
+        let (volume, target) = (volume.to_owned(), target.to_owned());
+        Self { volume, target, trusted: HashSet::new(), hasher: RandomState::new(), flushed: None, is_still: false }
     }
 
     /// Catches up with a volume that is in use, and returns the size of its files. Each file is from another moment afterwards.
     pub fn approach(&mut self, check: Check<'_>) -> io::Result<u64> {
         let (root, began) = (File::open(&self.volume)?, SystemTime::now());
-        if RELIABLE_FILESYSTEMS.contains(&(fstatfs(&root)?.f_type as u32)) {
+        // A new volume has nothing to flush, and its first pod is unpacking an image on the same disk.
+        if RELIABLE_FILESYSTEMS.contains(&(fstatfs(&root)?.f_type as u32)) && fs::read_dir(&self.volume)?.next().is_some() {
             syncfs(&root)?;
             self.flushed = Some(began);
         }
@@ -104,13 +114,20 @@ impl Mirror {
         self.pass(Some(since), check)
     }
 
+    /// Whether the last pass found the volume empty, or unchanged since the pass before. The mirror then is what the volume was at one moment.
+    pub fn is_still(&self) -> bool {
+        self.is_still
+    }
+
     fn pass(&mut self, frozen: Option<SystemTime>, check: Check<'_>) -> io::Result<u64> {
         let root = open(&self.volume, OFlags::PATH | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC, Mode::empty())?;
         let trusted = HashSet::with_capacity(self.trusted.len());
-        let (device, buffers) = (fstat(&root)?.st_dev, content::Buffers::default());
-        let mut pass = Pass { mirror: self, check, frozen, device, trusted, linked: HashMap::new(), buffers, entries: 0, bytes: 0 };
+        let (device, buffers) = (fstat(&root)?.st_dev, content::Buffers::new(self.target.parent().is_some_and(shares_blocks)));
+        let linked = HashMap::new();
+        let mut pass = Pass { mirror: self, check, frozen, device, trusted, linked, buffers, entries: 0, bytes: 0, has_changes: false };
         let walked = pass.directory(&root, &self.target, 0, 0);
-        let Pass { trusted, bytes, .. } = pass;
+        let Pass { trusted, bytes, entries, has_changes, .. } = pass;
+        self.is_still = walked.is_ok() && (entries == 0 || !has_changes);
         // A pass that failed may have removed entries that it never reached.
         self.trusted = trusted;
         walked.and_then(|_| check()).map(|()| bytes)
@@ -146,7 +163,7 @@ impl Pass<'_> {
         let handle = openat(parent.source, name, OFlags::PATH | OFlags::NOFOLLOW | OFlags::CLOEXEC, Mode::empty())?;
         let stat = fstat(&handle)?;
         if stat.st_dev != self.device {
-            return Err(io::Error::other("another filesystem is mounted there"));
+            return Err(io::Error::other(OTHER_FILESYSTEM));
         }
         match kind(&stat) {
             FileType::Directory if parent.depth >= MAX_DEPTH => Err(io::Error::other(format!("it is more than {MAX_DEPTH} directories deep"))),
@@ -161,6 +178,7 @@ impl Pass<'_> {
         let stat = fstat(handle)?;
         let stamp = self.stamp(hash, &stat);
         let is_known = self.mirror.trusted.contains(&stamp);
+        self.has_changes |= !is_known;
         let names = list(handle)?;
         self.check_undisturbed(handle)?;
         if !is_known {
@@ -182,7 +200,10 @@ impl Pass<'_> {
             is_touched |= match self.entry(Parent { source: handle.as_fd(), target, hash, depth }, name) {
                 Ok(is_replaced) => is_replaced,
                 // The directory has changed, so the next pass reads it again.
-                Err(error) if error.kind() == ErrorKind::NotFound && self.frozen.is_none() && has_changed(handle, &stat) => true,
+                Err(error) if error.kind() == ErrorKind::NotFound && self.frozen.is_none() && has_changed(handle, &stat) => {
+                    self.has_changes = true;
+                    true
+                }
                 Err(error) if error.kind() == ErrorKind::NotFound && has_changed(handle, &stat) => {
                     return Err(self.at(target, io::Error::other(Disturbed)));
                 }
@@ -204,12 +225,14 @@ impl Pass<'_> {
             if found.is_some_and(|found| found.ino() == inode) {
                 return Ok(false);
             }
+            self.has_changes = true;
             self.remove(target)?;
             return fs::hard_link(first, target).map(|()| true);
         }
         let stamp = self.stamp(hash, stat);
         let is_known = self.mirror.trusted.contains(&stamp);
         if !is_known {
+            self.has_changes = true;
             // A file is updated in place, unless that would change another name too.
             if found.is_some_and(|found| !(kind(stat) == FileType::RegularFile && found.is_file() && found.nlink() == 1)) {
                 self.remove(target)?;
@@ -234,7 +257,7 @@ impl Pass<'_> {
             }
             FileType::Symlink => match readlinkat(handle, "", Vec::new())?.into_string() {
                 Ok(text) => symlink(text, target),
-                Err(_) => Err(io::Error::other("the link's target is not UTF-8, which restic would store wrongly")),
+                Err(_) => Err(io::Error::other(GARBLED_LINK)),
             },
             other => Ok(mknodat(CWD, target, other, Mode::RUSR, stat.st_rdev)?),
         }

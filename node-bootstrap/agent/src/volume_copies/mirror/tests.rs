@@ -118,6 +118,37 @@ fn only_a_stamp_from_before_a_flush_is_trusted() {
 }
 
 #[test]
+fn only_an_empty_or_unchanged_volume_needs_no_pause() {
+    let mut pair = Pair::new();
+    let is_still = |pair: &mut Pair| pair.capture().map(|_| pair.mirror.is_still()).unwrap();
+    assert!(is_still(&mut pair));
+    fs::create_dir(pair.volume.join("a")).unwrap();
+    fs::write(pair.volume.join("a/rows"), "one").unwrap();
+    assert_eq!([(); 2].map(|()| is_still(&mut pair)), [false, false], "a write through `mmap` may have followed");
+    pair.trust_all();
+    assert_eq!([(); 2].map(|()| is_still(&mut pair)), [false, true]);
+    fs::write(pair.volume.join("a/rows"), "two").unwrap();
+    assert!(!is_still(&mut pair));
+}
+
+#[test]
+fn file_that_is_cloned_in_ranges_gets_its_data_and_its_holes() {
+    let pair = Pair::new();
+    let size = (40 << 20) + 3;
+    let [source, target] = ["source", "target"].map(|name| File::create_new(pair.volume.join(name)).unwrap());
+    source.write_all_at(b"across", (16 << 20) - 3).and_then(|()| source.write_all_at(b"end", size - 3)).unwrap();
+    target.write_all_at(b"old", 20 << 20).unwrap();
+    let checks = Cell::new(0);
+    let count = || {
+        checks.set(checks.get() + 1);
+        Ok(())
+    };
+    content::copy(&source, &target, size, &mut content::Buffers::new(true), &count).unwrap();
+    assert!(fs::read(pair.volume.join("source")).unwrap() == fs::read(pair.volume.join("target")).unwrap());
+    assert_eq!(checks.get(), 3);
+}
+
+#[test]
 fn directory_that_becomes_a_link_during_the_walk_leads_nowhere() {
     for swapped_at in 0..8 {
         let mut pair = Pair::new();

@@ -109,7 +109,8 @@ fn start_agent(root: &Path, node: &str, plane: &ControlPlane, uptime_seconds: i6
         sweep(&directory);
     }
     let trash = sweep(&owners.directory);
-    NodeDisk { client: plane.client.clone(), node_name: node.to_owned(), root: owners.directory, trash, cluster: owners.cluster }
+    let report = tokio::sync::watch::channel(None).1;
+    NodeDisk { client: plane.client.clone(), node_name: node.to_owned(), root: owners.directory, trash, cluster: owners.cluster, report }
 }
 
 fn folders(directory: &Path) -> Vec<Folder> {
