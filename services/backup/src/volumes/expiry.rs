@@ -6,15 +6,19 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use tokio::time::sleep;
 use wheelhouse_archive::{ArchiveError, RepositoryListing, shortened};
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::core::persistentvolume::copies::{CopyId, Mode, Volume};
 use wheelhouse_kinds::core::persistentvolumeclaim::backup::volume_name;
 use wheelhouse_maintenance::volume_copies::{self as volumes, CLAIMS_PREFIX, Copies};
-use wheelhouse_mvcc::{KeyRange, Snapshot};
+use wheelhouse_mvcc::{KeyRange, Snapshot, Txn};
 
-use super::{VolumeBackups, manifest_name, takes_copies};
+use super::leader::{Leader, MARKER};
+use super::{VolumeBackups, manifest_name, store_copies, takes_copies};
 
+const FIRST_EXPIRY: Duration = Duration::from_secs(60);
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(3600);
 /// The sealed object that renews a repository.
 const RENEWAL: &str = "kept";
 /// Well below the shortest retention, which is a day.
@@ -27,6 +31,36 @@ pub(super) struct Expired {
     pub lacking: Vec<Volume>,
     /// The cluster had no repository.
     pub was_empty: bool,
+}
+
+impl Leader<'_> {
+    pub(super) async fn expire(&self) {
+        sleep(shortened(FIRST_EXPIRY)).await;
+        loop {
+            if let Err(error) = self.expire_once().await {
+                tracing::warn!(cluster = %self.backup.replica.id.cluster, error = format!("{error:#}"), "failed to expire copies of volumes; retrying");
+            }
+            sleep(shortened(EXPIRY_INTERVAL)).await;
+        }
+    }
+
+    async fn expire_once(&self) -> anyhow::Result<()> {
+        let store = &self.backup.replica.store;
+        if store.snapshot().get(MARKER.as_bytes()).is_none() {
+            return Ok(());
+        }
+        let expired = self.backup.volumes.expire().await?;
+        for mut volume in expired.lacking {
+            // Without the time of its last order, the next one is due.
+            volume.copies.last = None;
+            volume.copies.ordered_at.take_if(|_| volume.copies.ended >= volume.copies.ordered);
+            store_copies(&self.client(), &volume).await?;
+        }
+        if expired.was_empty && volumes::all(&store.snapshot()).iter().all(|volume| volume.copies.ordered == 0) {
+            self.loader.commit(Txn::default().delete(MARKER)).await?;
+        }
+        Ok(())
+    }
 }
 
 impl VolumeBackups {

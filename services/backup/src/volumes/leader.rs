@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use serde_json::{Map, Value, json};
 use tokio::time::{Instant, sleep, sleep_until};
-use wheelhouse_archive::shortened;
 use wheelhouse_base::Timestamp;
 use wheelhouse_client::{Client, PatchKind};
 use wheelhouse_kinds::core::persistentvolume::copies::protocol::ORDER_PREFIX;
@@ -25,13 +24,11 @@ use crate::load::Loader;
 use crate::{Hooks, NO_ARCHIVE, ReplicaBackup};
 
 /// Exists while the bucket may have repositories of the cluster, so that other clusters need no listing.
-const MARKER: &str = "/wheelhouse/volume-copies";
+pub(crate) const MARKER: &str = "/wheelhouse/volume-copies";
 /// Between passes while there are volumes to copy. Changes of claims and nodes are noticed that late.
 const TICK: Duration = Duration::from_secs(10);
 /// Changes of many PersistentVolumes share a pass.
 const GATHER: Duration = Duration::from_millis(200);
-const FIRST_EXPIRY: Duration = Duration::from_secs(60);
-const EXPIRY_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// What a leader reports while the cluster has the setting `volumeBackups`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -127,34 +124,6 @@ impl Leader<'_> {
         }
     }
 
-    async fn expire(&self) {
-        sleep(shortened(FIRST_EXPIRY)).await;
-        loop {
-            if let Err(error) = self.expire_once().await {
-                tracing::warn!(cluster = %self.backup.replica.id.cluster, error = format!("{error:#}"), "failed to expire copies of volumes; retrying");
-            }
-            sleep(shortened(EXPIRY_INTERVAL)).await;
-        }
-    }
-
-    async fn expire_once(&self) -> anyhow::Result<()> {
-        let store = &self.backup.replica.store;
-        if store.snapshot().get(MARKER.as_bytes()).is_none() {
-            return Ok(());
-        }
-        let expired = self.backup.volumes.expire().await?;
-        for mut volume in expired.lacking {
-            // Without the time of its last order, the next one is due.
-            volume.copies.last = None;
-            volume.copies.ordered_at.take_if(|_| volume.copies.ended >= volume.copies.ordered);
-            store_copies(&self.client(), &volume).await?;
-        }
-        if expired.was_empty && volumes::all(&store.snapshot()).iter().all(|volume| volume.copies.ordered == 0) {
-            self.loader.commit(Txn::default().delete(MARKER)).await?;
-        }
-        Ok(())
-    }
-
     /// Returns after a change of the settings, a change in `range` after `revision`, or `deadline`.
     async fn wait<T>(&self, range: &KeyRange, revision: u64, settings: &mut tokio::sync::watch::Receiver<T>, deadline: Option<Instant>) {
         let change = async { self.backup.replica.store.watch(range.clone(), revision)?.next().await.map(drop) };
@@ -166,7 +135,7 @@ impl Leader<'_> {
         sleep(GATHER).await;
     }
 
-    fn client(&self) -> Client {
+    pub(super) fn client(&self) -> Client {
         client(&self.backup.replica.server).extension(self.loader.fence)
     }
 }
