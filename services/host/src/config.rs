@@ -58,7 +58,7 @@ pub enum Command {
         #[arg(long, value_name = "FILE")]
         out: PathBuf,
     },
-    /// Read the latest state of every cluster from an archive, as a recovery would, and probe its bucket. Changes no backup.
+    /// Read the latest state of every cluster from an archive, as a recovery would, check its volumes' newest copies, and probe the bucket. Changes no backup.
     CheckArchive(ArchiveSource),
     /// Write one moment of a cluster from an archive as an etcd snapshot. Needs no running service.
     ExportArchive(ExportArchive),

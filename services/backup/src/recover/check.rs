@@ -1,4 +1,4 @@
-//! `check-archive`: proves that a recovery would work, and probes the bucket. It changes no backup.
+//! `check-archive`: proves that a recovery would work, with the copies of volumes, and probes the bucket. It changes no backup.
 //!
 //! The system cluster's archived state says which clusters should be there, so a cluster that the bucket lacks altogether fails too.
 
@@ -15,6 +15,7 @@ use wheelhouse_kinds::fleet::Cluster;
 use super::{open_existing, open_system, read_key, system_state};
 use crate::escrow::Escrowed;
 use crate::flags::ArchiveSource;
+use crate::volumes;
 
 /// A running service uploads its hosts' heartbeats every six minutes.
 const STALE_AFTER: Duration = Duration::from_secs(15 * 60);
@@ -54,17 +55,20 @@ async fn check_all(flags: &ArchiveSource) -> anyhow::Result<()> {
             }
         }
     }
-    // A recovery works despite these, and credentials that only read are enough for the check.
-    match bucket.probe().await {
-        Ok(lacking) => {
-            for feature in lacking {
-                // Versions are harmless with a lifecycle rule, which the probe cannot see.
-                eprintln!("{}: {}", if feature == Feature::Erasure { "note" } else { "warning" }, feature.warning());
-            }
+    // Credentials that only read are enough for the check.
+    let probed = bucket.probe().await.inspect_err(|error| eprintln!("note: cannot probe the bucket's features, which needs write access: {error}"));
+    let mut lacking = Vec::new();
+    for feature in probed.unwrap_or_default() {
+        // Versions are harmless with a lifecycle rule, which the probe cannot see.
+        if feature == Feature::Erasure {
+            eprintln!("note: {}", feature.warning());
+        } else {
+            println!("bucket: FAILED, {}", feature.warning());
+            lacking.push(feature.name());
         }
-        Err(error) => eprintln!("note: cannot probe the bucket's features, which needs write access: {error}"),
     }
     ensure!(failures == 0, "{failures} clusters cannot be recovered");
+    ensure!(lacking.is_empty(), "the bucket lacks these features: {}", lacking.join(", "));
     Ok(())
 }
 
@@ -74,12 +78,19 @@ async fn check_cluster(bucket: &Bucket, key: &RecoveryKey, id: &ClusterId, clust
     if opened.others > 0 {
         eprintln!("warning: cluster {id} has {} key files that are damaged or sealed for another recovery key", opened.others);
     }
-    let past = Archive::new(bucket.clone(), id.clone(), &escrowed.bundle.archive_keys()).recall(Moment::Latest, &Selection::default()).await?;
+    let archive = Archive::new(bucket.clone(), id.clone(), &escrowed.bundle.archive_keys());
+    let past = archive.recall(Moment::Latest, &Selection::default()).await?;
     // The system cluster's own condition is archived only once it is out of date.
     if let Some(failure) = cluster.filter(|_| !id.is_system()).and_then(archiving::failure) {
         anyhow::bail!("its state as of {} can be read, but the service reports: {failure}", past.point);
     }
-    Ok(format!("{}/{}, {} records as of {}", escrowed.cluster_ref.namespace, escrowed.cluster_ref.name, past.state.len(), past.point))
+    let copies = volumes::verify(&archive, id, &past.state).await?;
+    for copy in &copies.unknown {
+        eprintln!("warning: a claim of cluster {id} waits for the copy {copy}, which is not among that cluster's");
+    }
+    ensure!(copies.incomplete.is_empty(), "{}", copies.incomplete.join("; "));
+    let copies = if copies.whole > 0 { format!(", whole copies of volumes: {}", copies.whole) } else { String::new() };
+    Ok(format!("{}/{}, {} records as of {}{copies}", escrowed.cluster_ref.namespace, escrowed.cluster_ref.name, past.state.len(), past.point))
 }
 
 fn staleness(age: Duration) -> Option<String> {

@@ -18,6 +18,7 @@ use super::{Delay, Restorer};
 use crate::keys::{self, FOUNDED, FROZEN, Founded, Marker};
 use crate::past::{check_not_future, for_tenant};
 use crate::rules::{self, Records};
+use crate::volumes::{self, Sources};
 use crate::{NO_ARCHIVE, recover, source};
 
 /// An operator may put a missing piece back, or raise the quota.
@@ -78,6 +79,11 @@ impl Restorer<'_> {
             // The replica holds a sender, so the wait cannot fail.
             let _ = self.replica.orders().wait_for(|orders| may_load(orders, minor)).await;
         }
+        let sources = if origin.kind == OriginKind::Clone { Sources::of(&wanted) } else { Sources::default() };
+        if !sources.is_empty() {
+            self.report(running(id, Some(from), "duplicating the copies of the source's volumes".to_owned()));
+            self.persist("duplicate the copies of volumes", Some(id), || Box::pin(self.backup.volumes.adopt(&sources, from.revision))).await;
+        }
         self.report(running(id, Some(from), String::new()));
         // No audit log is written before the system cluster has its accounts and clusters.
         if let Some(backups) = self.backup.service.backups.as_ref().filter(|_| self.replica.id.cluster.is_system()) {
@@ -101,7 +107,10 @@ impl Restorer<'_> {
         }
         self.persist("load the records", Some(id), || self.load(&wanted)).await;
         self.persist("compact the history", Some(id), || self.loader.compact()).await;
-        let finish = self.record_rebuild(origin, from).await.put(FOUNDED, keys::encode(&founded)).delete(FROZEN);
+        let mut finish = self.record_rebuild(origin, from).await.put(FOUNDED, keys::encode(&founded)).delete(FROZEN);
+        if !sources.is_empty() {
+            finish = finish.put(volumes::MARKER, "");
+        }
         self.persist("unfreeze the API", Some(id), || self.loader.commit(finish.clone())).await;
         tracing::info!(cluster = %self.replica.id.cluster, kind = ?origin.kind, %from, "loaded the cluster from an archive");
         founded

@@ -123,7 +123,14 @@ impl MemoryGroup {
     }
 
     pub fn set_upload_wait(&self, wait: &str) {
-        self.settings.send_replace(serde_json::from_value(serde_json::json!({"uploadWait": wait})).unwrap());
+        self.set("uploadWait", wait);
+    }
+
+    /// Changes one of the cluster's settings.
+    pub fn set(&self, name: &str, value: &str) {
+        let mut settings = serde_json::json!(*self.settings.borrow());
+        settings[name] = value.into();
+        self.settings.send_replace(serde_json::from_value(settings).unwrap());
     }
 
     /// Holds an election, and returns the new term.

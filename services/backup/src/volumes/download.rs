@@ -6,7 +6,7 @@ use bytes::Bytes;
 use serde_json::Value;
 use wheelhouse_apiserver::volumes::VolumeRequest;
 use wheelhouse_archive::{Archive, Repository, ResticFile};
-use wheelhouse_base::ClusterId;
+use wheelhouse_base::{ClusterId, Revision};
 use wheelhouse_fleet::effects::unwrap_bundle;
 use wheelhouse_fleet::names::bundle_name;
 use wheelhouse_kinds::core::persistentvolume::copies::CopyId;
@@ -23,7 +23,7 @@ use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::KeyRange;
 use wheelhouse_objects::stored::Meta;
 
-use super::{Answer, Manifest, VolumeBackups, manifest_name, read_file, read_password, refusal, unavailable};
+use super::{Answer, Manifest, VolumeBackups, read_file, read_password, refusal, unavailable};
 use crate::NO_ARCHIVE;
 use crate::keys::{self, FOUNDED, Founded, encode};
 use crate::past::for_tenant;
@@ -33,7 +33,7 @@ const MAX_OPENED: usize = 8;
 
 pub(super) struct Opened {
     repository: Repository,
-    pub manifest: Manifest,
+    manifest: Manifest,
 }
 
 impl VolumeBackups {
@@ -61,7 +61,7 @@ impl VolumeBackups {
         if request.method != "GET" {
             return Err(Status::method_not_allowed().into());
         }
-        let is_part = |file: &ResticFile| matches!(file.folder(), "" | "data") || manifest.files.contains(&file.to_string());
+        let is_part = |file: &ResticFile| matches!(file.folder(), "" | "data") || manifest.files.contains(file);
         if let Some(folder @ ("keys" | "index" | "snapshots")) = path.strip_suffix('/') {
             let files = repository.list(folder).await.map_err(unavailable)?;
             let files: Vec<Listed> =
@@ -81,18 +81,9 @@ impl VolumeBackups {
         claim.filter(waits).ok_or_else(|| refusal(format!("no claim waits for the volume {volume} on node {node}")))
     }
 
-    /// A copy that this cluster may read, as the bucket has it now.
-    pub(super) async fn open(&self, id: &CopyId) -> Result<Arc<Opened>, RecallError> {
-        let gone = || RecallError::Unreachable(format!("the copy {id} has expired, or the archive has lost it"));
-        let is_own = id.cluster == self.orders.borrow().cluster_id;
-        let own = self.archive.clone().ok_or_else(|| RecallError::Unreachable(NO_ARCHIVE.to_owned()))?;
-        let archive = if is_own { own } else { self.archive_of_source(&id.cluster, &own).await?.ok_or_else(gone)? };
-        let repository = archive.repository(&id.volume, id.repository);
-        let manifest = Manifest::read(&repository, &manifest_name(id.number)).await.map_err(for_tenant)?.ok_or_else(gone)?;
-        let cloned_at = || keys::read::<Founded>(&self.store.snapshot(), FOUNDED).map_or(0, |founded| founded.from.revision);
-        if !is_own && manifest.revision > cloned_at() {
-            return Err(RecallError::Unreachable("the copy is newer than the moment that this cluster was cloned from".to_owned()));
-        }
+    /// It does not check that the copy is whole: the lost file may be one that this copy does not use, and a claim can then still get its data.
+    async fn open(&self, id: &CopyId) -> Result<Arc<Opened>, RecallError> {
+        let (repository, manifest) = self.locate(id, self.cloned_at()).await?;
         let opened = Arc::new(Opened { repository, manifest });
         let mut known = self.opened.lock();
         known.retain(|other| other.manifest.copy.id != *id);
@@ -101,12 +92,44 @@ impl VolumeBackups {
         Ok(opened)
     }
 
-    /// Fails unless this cluster is a clone of `cluster`. `None` once that is purged.
-    async fn archive_of_source(&self, cluster: &ClusterId, own: &Archive) -> Result<Option<Archive>, RecallError> {
-        let origin = self.orders.borrow().origin.clone();
-        if !origin.is_some_and(|origin| origin.kind == OriginKind::Clone && origin.source.as_ref() == Some(cluster)) {
-            return Err(RecallError::Unreachable("the copy belongs to another cluster than this one and its source".to_owned()));
+    /// A copy that this cluster may read: one in its own folder, or one that its source had at the revision `cloned_at`.
+    pub(super) async fn locate(&self, id: &CopyId, cloned_at: Revision) -> Result<(Repository, Manifest), RecallError> {
+        let own = self.archive.as_ref().ok_or_else(|| RecallError::Unreachable(NO_ARCHIVE.to_owned()))?;
+        let find = |repository: Repository| async move {
+            Ok::<_, RecallError>(Manifest::of(&repository, id).await.map_err(for_tenant)?.map(|manifest| (repository, manifest)))
+        };
+        if let Some(found) = find(own.repository(&id.volume, id.repository)).await? {
+            return Ok(found);
         }
+        let (is_own, origin) = {
+            let orders = self.orders.borrow();
+            (id.cluster == orders.cluster_id, orders.origin.clone())
+        };
+        let source = origin.filter(|origin| origin.kind == OriginKind::Clone && !is_own).and_then(|origin| origin.source);
+        let is_of_source = source.as_ref() == Some(&id.cluster);
+        if let Some(source) = &source
+            && let Some(archive) = self.archive_of_source(source, own).await?
+            && let Some((repository, manifest)) = find(archive.repository(&id.volume, id.repository)).await?
+        {
+            if is_of_source && manifest.revision > cloned_at {
+                return Err(RecallError::Unreachable("the copy is newer than the moment that this cluster was cloned from".to_owned()));
+            }
+            return Ok((repository, manifest));
+        }
+        Err(RecallError::Unreachable(if is_own || is_of_source {
+            format!("the copy {id} has expired, or the archive has lost it")
+        } else {
+            format!("the copy {id} belongs to another cluster, or had expired when this one was cloned")
+        }))
+    }
+
+    /// For a clone, the revision of its source that it started from.
+    pub(super) fn cloned_at(&self) -> Revision {
+        keys::read::<Founded>(&self.store.snapshot(), FOUNDED).map_or(0, |founded| founded.from.revision)
+    }
+
+    /// `None` once the source is purged.
+    async fn archive_of_source(&self, cluster: &ClusterId, own: &Archive) -> Result<Option<Archive>, RecallError> {
         let failed = |cause: String| RecallError::Unavailable(format!("failed to read the keys of the clone's source: {cause}"));
         let secrets = self.service.system.api("", "v1", "secrets", SYSTEM_NAMESPACE);
         let Some(secret) = secrets.find::<Value>(&bundle_name(cluster)).await.map_err(|error| failed(error.to_string()))? else { return Ok(None) };

@@ -1,4 +1,4 @@
-//! Finds a copy by its name, and lists the copies of a claim.
+//! Finds a whole copy by its name, and lists the copies of a claim.
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use wheelhouse_kinds::fleet::cluster::settings::table::VOLUME_BACKUPS;
 use wheelhouse_maintenance::backup::RecallError;
 use wheelhouse_maintenance::volume_copies::Copies;
 
-use super::{MANIFEST_PREFIX, Manifest, VolumeBackups, manifest_name};
+use super::{Manifest, VolumeBackups, manifest_name};
 use crate::past::for_tenant;
 
 /// Each takes a request to the bucket. This is more than a week of hourly copies, and a restore's moment selects older ones.
@@ -28,8 +28,10 @@ impl Copies for VolumeBackups {
     }
 
     async fn find(&self, id: &CopyId) -> Result<(VolumeCopy, String), RecallError> {
-        let Manifest { copy, namespace, claim, .. } = &self.open(id).await?.manifest;
-        Ok((copy.clone(), format!("{namespace}/{claim}")))
+        let (repository, manifest) = self.locate(id, self.cloned_at()).await?;
+        manifest.check(&repository).await?;
+        let Manifest { copy, namespace, claim, .. } = manifest;
+        Ok((copy, format!("{namespace}/{claim}")))
     }
 
     async fn of_claim(&self, namespace: &str, claim: &str) -> Result<Vec<VolumeCopy>, RecallError> {
@@ -47,7 +49,7 @@ impl Copies for VolumeBackups {
 }
 
 fn places(listing: &RepositoryListing) -> impl Iterator<Item = Place> {
-    listing.sealed.iter().filter_map(|name| Some((name.strip_prefix(MANIFEST_PREFIX)?.parse().ok()?, listing.volume.clone(), listing.created)))
+    listing.copies().map(|number| (number, listing.volume.clone(), listing.created))
 }
 
 /// The claim's copies among `places`, in their order. A damaged manifest hides only its own copy.

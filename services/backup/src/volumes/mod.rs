@@ -1,25 +1,31 @@
 //! The host's part in the copies of node-disk volumes.
 //!
 //! ```text
-//! leader.rs    orders copies, wakes the nodes, and reports the condition      expiry.rs   deletes repositories that nothing needs
-//! upload.rs    any replica takes a node's files, and writes a manifest        quota.rs    counts what the cluster stores
-//! download.rs  any replica serves one copy to the node of a waiting claim     locate.rs   tells an operator how to read a copy
-//! history.rs   finds a copy, and lists those of a claim
+//! leader.rs    orders copies, wakes the nodes, and reports the condition      expiry.rs     deletes repositories, and finds lost copies
+//! upload.rs    any replica takes a node's files, and writes a manifest        retention.rs  decides which repositories go
+//! download.rs  any replica serves one copy to the node of a waiting claim     quota.rs      counts what the cluster stores
+//! history.rs   finds a copy, and lists those of a claim                       inventory.rs  checks that a copy is whole, with restic.rs
+//! adoption.rs  gives a clone its own files of its source's copies             locate.rs and verify.rs serve an operator's commands
 //! ```
 //!
-//! A volume gets a new restic repository each week, with a random password that is sealed next to it. Nothing is pruned, so no host runs restic
-//! and no lock is needed. A copy exists once its manifest does. The manifest names the files that restic had used by then, and a restore sees
-//! only those, so nothing that a node uploads later can spoil it.
+//! A volume gets a new restic repository each week, after a loss, and when its old copies crowd the quota. Each has a random password that is
+//! sealed next to it. Nothing is pruned, so no host runs restic and no lock is needed. A copy exists once its manifest does. The manifest names
+//! the files that restic had used by then, and a restore sees only those, so nothing that a node uploads later can spoil it.
 
+mod adoption;
 mod download;
 mod expiry;
 mod history;
+mod inventory;
 mod leader;
 pub mod locate;
 mod quota;
+mod restic;
+mod retention;
 #[cfg(test)]
 mod tests;
 mod upload;
+mod verify;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,11 +37,11 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use wheelhouse_apiserver::volumes::{VolumeRequest, VolumeRoutes};
 use wheelhouse_apiserver::{ApiServer, InProcess};
-use wheelhouse_archive::{Archive, ArchiveError, Repository, ResticFile};
+use wheelhouse_archive::{Archive, ArchiveError, MANIFEST_PREFIX, Repository, ResticFile};
 use wheelhouse_base::{Revision, Timestamp};
 use wheelhouse_client::{Client, ClientError, Identity, PatchKind};
 use wheelhouse_kinds::core::persistentvolume::copies::protocol::MAX_FILE_BYTES;
-use wheelhouse_kinds::core::persistentvolume::copies::{Volume, VolumeCopy};
+use wheelhouse_kinds::core::persistentvolume::copies::{CopyId, Volume, VolumeCopy};
 use wheelhouse_kinds::core::persistentvolume::node_disk::is_volume_name;
 use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
 use wheelhouse_kinds::fleet::control_plane_replica::ReplicaSpec;
@@ -43,16 +49,16 @@ use wheelhouse_meta::{Reason, Status};
 use wheelhouse_mvcc::Snapshot;
 use wheelhouse_store::Store;
 
+pub(crate) use self::adoption::Sources;
 pub use self::leader::Health;
-pub(crate) use self::leader::Leader;
+pub(crate) use self::leader::{Leader, MARKER};
+pub(crate) use self::verify::verify;
 use crate::{NO_ARCHIVE, Replica, Service};
 
 /// How long a repository takes new copies. Its first copy uploads everything again.
 const REPOSITORY_SPAN: Duration = Duration::from_secs(7 * 86_400);
 /// The sealed object with a repository's password.
 const PASSWORD: &str = "password";
-/// With a copy's number, the sealed object with its [`Manifest`].
-const MANIFEST_PREFIX: &str = "copy-";
 const USER_AGENT: &str = "wheelhouse-volume-copies";
 
 type Answer<T> = Result<T, Box<Status>>;
@@ -76,10 +82,10 @@ struct Manifest {
     copy: VolumeCopy,
     namespace: String,
     claim: String,
-    /// The cluster's, when the copy was complete. A clone of an earlier revision may not read it.
+    /// That of the copy's own cluster, when the copy was complete. A clone of an earlier revision may not read it.
     revision: Revision,
     /// Its snapshot, keys and indexes.
-    files: Vec<String>,
+    files: Vec<ResticFile>,
 }
 
 impl VolumeBackups {
@@ -122,8 +128,13 @@ impl Manifest {
         serde_json::from_slice(&body).map(Some).map_err(|_| ArchiveError::damaged(name, ArchiveError::MALFORMED))
     }
 
+    /// A clone's folder also has manifests of other clusters' copies, so the whole name must match.
+    async fn of(repository: &Repository, id: &CopyId) -> Result<Option<Self>, ArchiveError> {
+        Ok(Self::read(repository, &manifest_name(id.number)).await?.filter(|manifest| manifest.copy.id == *id))
+    }
+
     fn snapshot(&self) -> &str {
-        self.files.iter().find_map(|file| file.strip_prefix("snapshots/")).unwrap_or_default()
+        self.files.iter().find_map(|file| (file.folder() == "snapshots").then(|| file.name())).unwrap_or_default()
     }
 }
 

@@ -1,5 +1,10 @@
 //! A node's requests, against a store and a bucket in memory. The files stand in for restic's.
 
+mod clones;
+mod files;
+mod losses;
+mod quota;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -39,14 +44,29 @@ impl Cluster {
         let orders = watch::Sender::new(group.spec(1));
         orders.send_modify(|orders| orders.origin = origin);
         let backup = ReplicaBackup::new(world.service("unused".as_ref(), true), group.join(orders));
-        let claim = json!({"metadata": {"namespace": "db", "name": "data", "uid": "u"}, "spec": {"volumeName": "pvc-u"}});
-        group.put("core/persistentvolumeclaims/db/data", &claim).await;
         group.put("core/nodes/a", &json!({"metadata": {"name": "a"}})).await;
-        let volume = json!({"metadata": {"name": "pvc-u", "annotations": {"storage.wheelhouse.dev/node": "a"}}, "spec": {
-            "claimRef": {"namespace": "db", "name": "data", "uid": "u"}, "capacity": {"storage": "1"}, "accessModes": ["ReadWriteOnce"],
-            "hostPath": {"path": "/v"}}});
-        client(&backup.replica.server).api("", "v1", "persistentvolumes", "").create::<Value>(&volume).await.unwrap();
-        Self { group, backup }
+        let cluster = Self { group, backup };
+        cluster.add_volume("data", "u").await;
+        cluster
+    }
+
+    /// Adds a claim in `db`, with its volume on the node `a`.
+    async fn add_volume(&self, name: &str, uid: &str) {
+        let (reference, volume) = (json!({"namespace": "db", "name": name, "uid": uid}), format!("pvc-{uid}"));
+        self.group.put(&format!("core/persistentvolumeclaims/db/{name}"), &json!({"metadata": reference, "spec": {"volumeName": volume}})).await;
+        let volume = json!({"metadata": {"name": volume, "annotations": {"storage.wheelhouse.dev/node": "a"}}, "spec": {
+            "claimRef": reference, "capacity": {"storage": "1"}, "accessModes": ["ReadWriteOnce"], "hostPath": {"path": "/v"}}});
+        client(&self.backup.replica.server).api("", "v1", "persistentvolumes", "").create::<Value>(&volume).await.unwrap();
+    }
+
+    /// Lets clones read its archive.
+    async fn publish_keys(&self, world: &World) {
+        let wrapped = self.group.bundle.wrap(&self.backup.service.operator_key.get()).unwrap();
+        let (name, wrapped) = (bundle_name(&self.group.bundle.cluster), base64::Engine::encode(&base64::engine::general_purpose::STANDARD, wrapped));
+        world
+            .system
+            .put(&format!("core/secrets/{SYSTEM_NAMESPACE}/{name}"), &json!({"metadata": {"name": name}, "data": {BUNDLE_KEY: wrapped}}))
+            .await;
     }
 
     fn volume(&self) -> Volume {
@@ -54,9 +74,9 @@ impl Cluster {
     }
 
     /// An error is its status code and message.
-    async fn call(&self, node: &str, line: &str, body: &str) -> Result<Bytes, String> {
+    async fn call(&self, node: &str, line: &str, body: impl AsRef<[u8]>) -> Result<Bytes, String> {
         let (method, path) = line.split_once(' ').unwrap();
-        let (method, query, body) = (&method.parse().unwrap(), &Query::parse(""), Bytes::copy_from_slice(body.as_bytes()));
+        let (method, query, body) = (&method.parse().unwrap(), &Query::parse(""), Bytes::copy_from_slice(body.as_ref()));
         let served =
             self.backup.volumes.serve(VolumeRequest { loopback: client(&self.backup.replica.server), node, method, path, query, body }).await;
         served.map_err(|status| format!("{} {}", status.code, status.message))
@@ -67,26 +87,55 @@ impl Cluster {
     }
 
     async fn order(&self) {
-        let mut volume = self.volume();
+        self.order_of("pvc-u").await;
+    }
+
+    async fn order_of(&self, volume: &str) {
+        let mut volume = volumes::find(&self.group.store.snapshot(), volume).unwrap();
         volume.copies.order(self.backup.service.clock.now());
         store_copies(&client(&self.backup.replica.server), &volume).await.unwrap();
     }
 
-    /// Orders and uploads a copy whose index and snapshot have the body `rows`.
+    /// Orders and uploads a copy whose new data file has the body `rows`.
     async fn copy(&self, rows: &str) -> CopyId {
+        self.try_copy("pvc-u", rows).await.unwrap()
+    }
+
+    async fn try_copy(&self, volume: &str, rows: &str) -> Result<CopyId, String> {
+        self.order_of(volume).await;
+        let (order, result) = self.upload(volume, rows).await;
+        self.end(volume, order, result).await;
+        let copies = volumes::find(&self.group.store.snapshot(), volume).unwrap().copies;
+        assert!(!copies.is_open());
+        copies.failure.map_or_else(|| Ok(copies.last.unwrap().id), Err)
+    }
+
+    /// Does what an agent and its restic do before they report. Returns the order, and its result.
+    async fn upload(&self, volume: &str, rows: &str) -> (u64, Result<Value, String>) {
         tokio::time::advance(Duration::from_secs(1)).await;
-        self.order().await;
-        let ticket = self.json("a", "POST copy/pvc-u/begin").await;
+        let ticket = self.json("a", &format!("POST copy/{volume}/begin")).await;
+        let Some(order) = ticket["order"].as_u64() else { return (0, Err(String::new())) };
+        let snapshot = format!("of {rows:.20}");
+        let mut uploads = vec![("data", rows.into()), ("index", files::index(rows)), ("snapshots", snapshot.clone().into())];
         if ticket["isNew"] == true {
-            self.call("a", "POST copy/pvc-u/config", "config").await.unwrap();
+            self.call("a", &format!("POST copy/{volume}/config"), "config").await.unwrap();
+            uploads.insert(0, ("keys", files::key(ticket["password"].as_str().unwrap())));
         }
-        let files = ["index", "snapshots"].map(|folder| file(folder, rows));
-        for name in &files {
-            self.call("a", &format!("POST copy/pvc-u/{name}"), rows).await.unwrap();
+        for (folder, body) in uploads {
+            if let Err(cause) = self.call("a", &format!("POST copy/{volume}/{}", file(folder, &body)), &body).await {
+                return (order, Err(cause));
+            }
         }
-        let done = json!({"files": files, "bytes": 1, "uploadedBytes": 1, "pauseMillis": 1, "ageSeconds": 0});
-        self.call("a", "POST copy/pvc-u/end", &json!({"order": ticket["order"], "result": {"Ok": done}}).to_string()).await.unwrap();
-        self.volume().copies.last.unwrap().id
+        let mut files = vec![file("snapshots", snapshot)];
+        for folder in ["keys", "index"] {
+            let listed = self.json("a", &format!("GET copy/{volume}/{folder}/")).await;
+            files.extend(listed.as_array().unwrap().iter().map(|entry| format!("{folder}/{}", entry["name"].as_str().unwrap())));
+        }
+        (order, Ok(json!({"files": files, "bytes": rows.len(), "uploadedBytes": rows.len(), "pauseMillis": 1, "ageSeconds": 0})))
+    }
+
+    async fn end(&self, volume: &str, order: u64, result: Result<Value, String>) {
+        self.call("a", &format!("POST copy/{volume}/end"), json!({"order": order, "result": result}).to_string()).await.unwrap();
     }
 
     /// Adds a claim with the uid `new` that waits for `copy` on the node `b`.
@@ -98,13 +147,12 @@ impl Cluster {
     }
 
     async fn repositories(&self) -> usize {
-        self.backup.volumes.expire().await.unwrap();
-        self.backup.archive.as_ref().unwrap().repositories().await.unwrap().len()
+        self.backup.volumes.trim().await.unwrap().len()
     }
 }
 
-fn file(folder: &str, body: &str) -> String {
-    format!("{folder}/{}", sha256_hex(body.as_bytes()))
+fn file(folder: &str, body: impl AsRef<[u8]>) -> String {
+    format!("{folder}/{}", sha256_hex(body.as_ref()))
 }
 
 fn assert_refused(result: Result<Bytes, String>, cause: &str) {
@@ -135,9 +183,10 @@ async fn restore_sees_only_its_copy_and_only_from_the_selected_node_in_the_same_
     let first = cluster.copy("first").await;
     cluster.copy("later").await;
     cluster.wait_for("db", &first).await;
-    assert_eq!(cluster.json("b", "POST restore/pvc-new/begin").await["snapshot"], sha256_hex(b"first"));
-    assert_eq!(cluster.json("b", "GET restore/pvc-new/index/").await, json!([{"name": sha256_hex(b"first"), "size": 5}]));
-    assert_refused(cluster.call("b", &format!("GET restore/pvc-new/{}", file("index", "later")), "").await, "404");
+    assert_eq!(cluster.json("b", "POST restore/pvc-new/begin").await["snapshot"], sha256_hex(b"of first"));
+    let index = files::index("first");
+    assert_eq!(cluster.json("b", "GET restore/pvc-new/index/").await, json!([{"name": sha256_hex(&index), "size": index.len()}]));
+    assert_refused(cluster.call("b", &format!("GET restore/pvc-new/{}", file("index", files::index("later"))), "").await, "404");
     assert_refused(cluster.call("b", &format!("POST restore/pvc-new/{}", file("index", "x")), "x").await, "405");
     assert_refused(cluster.call("a", "POST restore/pvc-new/begin", "").await, "403 no claim waits");
     cluster.wait_for("other", &first).await;
@@ -151,12 +200,7 @@ async fn clone_reads_its_sources_copies_up_to_its_moment_and_no_other_cluster_re
     let (first, revision) = (source.copy("first").await, source.group.revision());
     source.group.put("core/configmaps/db/a", &json!({})).await;
     let later = source.copy("later").await;
-    let wrapped = base64::Engine::encode(
-        &base64::engine::general_purpose::STANDARD,
-        source.group.bundle.wrap(&source.backup.service.operator_key.get()).unwrap(),
-    );
-    let name = bundle_name(&first.cluster);
-    world.system.put(&format!("core/secrets/{SYSTEM_NAMESPACE}/{name}"), &json!({"metadata": {"name": name}, "data": {BUNDLE_KEY: wrapped}})).await;
+    source.publish_keys(&world).await;
 
     let clone = Cluster::new(&world, 2, Some(Origin::clone_of(first.cluster.clone(), Moment::Latest))).await;
     let founded = Founded { from: Point { revision, ..Point::default() }, revision: 0, time: None };
@@ -186,6 +230,7 @@ async fn order_fails_with_its_cause_if_the_bucket_is_away_or_the_agent_keeps_cra
 #[tokio::test(start_paused = true)]
 async fn repository_lasts_while_a_claim_waits_for_it_and_a_whole_retention_more() {
     let cluster = Cluster::new(&World::new(), 1, None).await;
+    cluster.group.set("volumeBackups", "none");
     let first = cluster.copy("first").await;
     cluster.wait_for("db", &first).await;
     tokio::time::advance(30 * DAY).await;
@@ -197,7 +242,8 @@ async fn repository_lasts_while_a_claim_waits_for_it_and_a_whole_retention_more(
         tokio::time::advance(days * DAY).await;
         assert_eq!(cluster.repositories().await, left, "after {days} more days");
     }
-    assert_eq!(cluster.backup.volumes.expire().await.unwrap().lacking, [cluster.volume()]);
+    let lacking = cluster.backup.volumes.lacking().await.unwrap().remove(0).copies;
+    assert_eq!((lacking.last, lacking.failure), (None, None));
     assert!(cluster.backup.volumes.find(&first).await.unwrap_err().to_string().contains("has expired"));
 }
 

@@ -1,14 +1,17 @@
 //! Takes a copy from the node of its volume, while an order is open.
 
+use std::time::Duration;
+
 use bytes::Bytes;
+use tokio::time::timeout;
 use wheelhouse_apiserver::volumes::VolumeRequest;
 use wheelhouse_archive::{ArchiveError, Repository, ResticFile};
 use wheelhouse_kinds::core::persistentvolume::copies::protocol::{Done, Listed, Report, Ticket};
 use wheelhouse_kinds::core::persistentvolume::copies::{Copies, CopyId, Mode, Volume, VolumeCopy};
-use wheelhouse_kinds::fleet::cluster::settings::table::VOLUME_BACKUP_QUOTA;
 use wheelhouse_maintenance::volume_copies as volumes;
 use wheelhouse_meta::Status;
 
+use super::inventory::{CheckError, Inventory};
 use super::{
     Answer, Manifest, PASSWORD, USER_AGENT, VolumeBackups, manifest_name, read_file, read_password, refusal, store_copies, takes_copies, unavailable,
 };
@@ -16,6 +19,10 @@ use crate::keys::encode;
 
 /// Each attempt pauses the pods, so an agent that keeps crashing gets only this many for one order.
 const MAX_ATTEMPTS: u32 = 5;
+/// An upload during which the bucket has lost a file is repeated at once, unless it was this attempt.
+const MAX_ATTEMPTS_AFTER_LOSS: u32 = 3;
+/// A node waits 30 s for its ticket. A repository that cannot be checked in this time is replaced.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(15);
 /// A week of copies has about a thousand indexes.
 const MAX_MANIFEST_FILES: usize = 20_000;
 /// The leader and users write to the same PersistentVolume.
@@ -32,7 +39,8 @@ impl VolumeBackups {
             _ => {}
         }
         let created = volume.copies.repository.filter(|_| volume.copies.is_open() && volume.copies.attempts > 0);
-        let repository = self.archive()?.repository(name, created.ok_or_else(|| refusal("no copy of this volume is under way"))?);
+        let created = created.ok_or_else(|| refusal("no copy of this volume is under way"))?;
+        let repository = self.archive()?.repository(name, created);
         if let Some(folder @ ("keys" | "index" | "snapshots")) = path.strip_suffix('/').filter(|_| !is_post) {
             let files = repository.list(folder).await.map_err(unavailable)?;
             return Ok(encode(&Vec::from_iter(files.iter().map(|(file, size)| Listed { name: file.name().to_owned(), size: *size }))));
@@ -41,7 +49,7 @@ impl VolumeBackups {
         if !is_post {
             return read_file(request, &repository, &file).await;
         }
-        self.charge(request.body.len()).await?;
+        self.charge(&volume, created, request.body.len() as u64).await?;
         match repository.put(&file, request.body.clone()).await.map_err(unavailable)? {
             true => Ok(Bytes::new()),
             false => Err(refusal(format!("the body is not the content of {file}"))),
@@ -51,11 +59,6 @@ impl VolumeBackups {
     async fn volume_of(&self, node: &str, name: &str) -> Answer<Volume> {
         let volume = volumes::find(&self.newest_state().await?, name);
         volume.filter(|volume| volume.node == node).ok_or_else(|| refusal(format!("no claim is bound to a volume {name} on node {node}")))
-    }
-
-    async fn charge(&self, bytes: usize) -> Answer<()> {
-        let quota = self.settings.borrow().read(&VOLUME_BACKUP_QUOTA);
-        self.usage.charge(self.archive()?, bytes as u64, quota).await
     }
 
     async fn begin(&self, request: &VolumeRequest<'_>, volume: &Volume) -> Answer<Option<Ticket>> {
@@ -85,10 +88,8 @@ impl VolumeBackups {
     /// Returns the repository for the next copy, and puts its password on the ticket.
     async fn open_repository(&self, volume: &Volume, ticket: &mut Ticket) -> Answer<i64> {
         let (archive, now) = (self.archive()?, self.service.clock.now());
-        self.charge(0).await?;
-        if let Some(created) = volume.copies.repository.filter(|created| takes_copies(*created, now))
-            && let Some(password) = password_if_initialized(&archive.repository(&volume.name, created)).await.map_err(unavailable)?
-        {
+        if let Some((created, password)) = self.continued_repository(volume).await? {
+            self.charge(volume, created, 0).await?;
             ticket.password = password;
             return Ok(created);
         }
@@ -97,11 +98,41 @@ impl VolumeBackups {
         while archive.repository(&volume.name, created).get_sealed(PASSWORD).await.map_err(unavailable)?.is_some() {
             created += 1;
         }
+        self.charge(volume, created, 0).await?;
         ticket.password = [(); 2].map(|()| uuid::Uuid::new_v4().simple().to_string()).concat();
         ticket.is_new = true;
         archive.note_repositories().await.map_err(unavailable)?;
         archive.repository(&volume.name, created).put_sealed(PASSWORD, ticket.password.as_bytes()).await.map_err(unavailable)?;
         Ok(created)
+    }
+
+    /// The repository of an interrupted attempt or of the last copy, with its password, unless the volume needs a new one.
+    async fn continued_repository(&self, volume: &Volume) -> Answer<Option<(i64, String)>> {
+        let Copies { attempts, repository, last, failures, .. } = &volume.copies;
+        let created = if *attempts > 0 { *repository } else { last.as_ref().map(|copy| copy.id.repository) };
+        let Some(created) = created.filter(|created| takes_copies(*created, self.service.clock.now())) else { return Ok(None) };
+        // The pods are stopped during a last copy, so it uploads no more than it must.
+        let is_urgent = volume.leaving.is_some() && *failures == 0;
+        if *attempts == 0 && !is_urgent && self.has_outgrown(volume).await? {
+            return Ok(None);
+        }
+        let repository = self.archive()?.repository(&volume.name, created);
+        // restic will rely on the last snapshot, and on every index that it finds, also on those of attempts that have failed.
+        let check = async {
+            let (mut inventory, listed) = (last_inventory(&repository, volume, created).await?, repository.files().await?);
+            let mut files: Vec<ResticFile> = listed.keys().filter(|file| matches!(file.folder(), "keys" | "index")).cloned().collect();
+            if let Some(copy) = last.as_ref().filter(|copy| copy.id.repository == created) {
+                files.extend(Manifest::required(&repository, &copy.id).await?.files);
+            }
+            inventory.check(&repository, &files, &listed).await
+        };
+        match timeout(CHECK_TIMEOUT, check).await {
+            Ok(Ok(())) => return Ok(read_password(&repository).await.map_err(unavailable)?.map(|password| (created, password))),
+            Ok(Err(CheckError::Bucket(error))) => return Err(unavailable(error)),
+            Ok(Err(CheckError::Incomplete(cause))) => tracing::warn!(repository = repository.folder(), cause, "replacing an incomplete repository"),
+            Err(_) => tracing::info!(repository = repository.folder(), "timed out checking a repository; replacing it"),
+        }
+        Ok(None)
     }
 
     /// Succeeds for an order that has ended already, so that a node can repeat the request.
@@ -111,31 +142,51 @@ impl VolumeBackups {
         if order <= volume.copies.ended || order > volume.copies.ordered {
             return Ok(());
         }
-        let result = match result {
-            Ok(done) => self.write_manifest(volume, done).await?,
-            Err(cause) => Err(cause),
+        let (result, is_incomplete) = match result {
+            Ok(done) => {
+                let written = self.write_manifest(volume, done).await?;
+                let is_incomplete = written.is_err();
+                (written, is_incomplete)
+            }
+            Err(cause) => (Err(cause), false),
         };
         let now = self.service.clock.now();
-        self.edit(request, &volume.name, |copies| copies.end(order, result.clone(), now)).await.map(drop)
+        let end = |copies: &mut Copies| {
+            if !is_incomplete || copies.attempts >= MAX_ATTEMPTS_AFTER_LOSS || order <= copies.ended {
+                return copies.end(order, result.clone(), now);
+            }
+            // An agent begins again only for a higher number. Its result answers this order too, and goes into a new repository.
+            copies.repository = None;
+            copies.order(now);
+            true
+        };
+        self.edit(request, &volume.name, end).await.map(drop)
     }
 
-    /// The inner error says why the report describes no copy.
+    /// The inner error says why the report describes no whole copy.
     async fn write_manifest(&self, volume: &Volume, done: Done) -> Answer<Result<VolumeCopy, String>> {
         let files = done.files.iter().map(|file| ResticFile::parse(file)).collect::<Option<Vec<_>>>().unwrap_or_default();
-        let snapshots: Vec<&ResticFile> = files.iter().filter(|file| file.folder() == "snapshots").collect();
-        let (Some(created), [snapshot], ..=MAX_MANIFEST_FILES) = (volume.copies.repository, &snapshots[..], files.len()) else {
+        let count = |folder: &str| files.iter().filter(|file| file.folder() == folder).count();
+        let (Some(created), 1, 1.., ..=MAX_MANIFEST_FILES) = (volume.copies.repository, count("snapshots"), count("index"), files.len()) else {
             return Ok(Err("the node's report does not name one snapshot and its indexes".to_owned()));
         };
         let repository = self.archive()?.repository(&volume.name, created);
-        let has_snapshot = repository.get(snapshot, None).await.map_err(unavailable)?.is_some();
-        if !has_snapshot || password_if_initialized(&repository).await.map_err(unavailable)?.is_none() {
-            return Ok(Err("the bucket has lost files of the repository during the upload".to_owned()));
+        let mut inventory = last_inventory(&repository, volume, created).await.map_err(unavailable)?;
+        match inventory.check(&repository, &files, &repository.files().await.map_err(unavailable)?).await {
+            Ok(()) => {}
+            Err(CheckError::Bucket(error)) => return Err(unavailable(error)),
+            Err(CheckError::Incomplete(cause)) => {
+                tracing::warn!(repository = repository.folder(), cause, "a new copy of a volume is incomplete");
+                return Ok(Err(cause));
+            }
         }
         let now = self.service.clock.now();
         let copy = VolumeCopy::new(CopyId::new(self.orders.borrow().cluster_id.clone(), &volume.name, created, now.as_micros()), &done, now);
         let (namespace, claim, revision) = (volume.namespace.clone(), volume.claim.clone(), self.store.snapshot().revision());
-        let manifest = Manifest { copy, namespace, claim, revision, files: done.files };
+        let manifest = Manifest { copy, namespace, claim, revision, files };
+        inventory.write(&repository, manifest.copy.id.number).await.map_err(unavailable)?;
         repository.put_sealed(&manifest_name(manifest.copy.id.number), &encode(&manifest)).await.map_err(unavailable)?;
+        self.note_copy(&volume.name, created).await;
         Ok(Ok(manifest.copy))
     }
 
@@ -156,12 +207,10 @@ impl VolumeBackups {
     }
 }
 
-async fn password_if_initialized(repository: &Repository) -> Result<Option<String>, ArchiveError> {
-    if repository.get(&ResticFile::config(), None).await?.is_none() {
-        return Ok(None);
-    }
-    match read_password(repository).await {
-        Err(error) if error.is_corrupt() => Ok(None),
-        read => read,
+/// That of the volume's last copy, if that is in the repository `created`. It saves reading the earlier indexes again.
+async fn last_inventory(repository: &Repository, volume: &Volume, created: i64) -> Result<Inventory, ArchiveError> {
+    match volume.copies.last.as_ref().filter(|copy| copy.id.repository == created) {
+        Some(copy) => Inventory::read(repository, copy.id.number).await,
+        None => Ok(Inventory::default()),
     }
 }

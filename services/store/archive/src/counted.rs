@@ -60,6 +60,11 @@ impl Objects for Counted {
         self.objects.get_range(name, range).await
     }
 
+    async fn copy(&self, from: &str, to: &str) -> Result<bool, ArchiveError> {
+        self.requests.put.fetch_add(1, Ordering::Relaxed);
+        self.objects.copy(from, to).await
+    }
+
     async fn list(&self, folder: &str) -> Result<Vec<Listed>, ArchiveError> {
         self.requests.list.fetch_add(1, Ordering::Relaxed);
         let listed = self.objects.list(folder).await?;

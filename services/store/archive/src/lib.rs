@@ -73,7 +73,7 @@ pub use pending::{CUT_AFTER, Urgency};
 pub use probe::Feature;
 pub use recall::{Recalled, Selection};
 pub use recovery_key::{InvalidKey, RecoveryKey, RecoveryPublicKey};
-pub use repositories::{Repository, RepositoryListing, ResticFile};
+pub use repositories::{MANIFEST_PREFIX, Repository, RepositoryListing, ResticFile};
 pub use retention::Retention;
 pub use shortened::shortened;
 pub use tenant_bucket::{TenantBucket, TenantBucketError};

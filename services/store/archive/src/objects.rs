@@ -55,6 +55,11 @@ pub trait Objects: Send + Sync + 'static {
         Ok(self.get(name).await?.map(|body| body.slice(within(&body, range.start.min(range.end))..within(&body, range.end))))
     }
 
+    /// Gives an object a second name, if possible without a transfer. Returns false if it does not exist.
+    async fn copy(&self, from: &str, to: &str) -> Result<bool, ArchiveError> {
+        copy_through_here(self, from, to).await
+    }
+
     /// Every object below a folder, in any order. Recent ones may be missing.
     async fn list(&self, folder: &str) -> Result<Vec<Listed>, ArchiveError>;
 
@@ -193,6 +198,15 @@ impl Objects for Remote {
         self.request(&self.downloads, name, |store, path| async move { store.get_range(&path, range).await }).await
     }
 
+    async fn copy(&self, from: &str, to: &str) -> Result<bool, ArchiveError> {
+        let target = Path::from(to);
+        match self.request(&self.uploads, from, |store, path| async move { store.copy(&path, &target).await }).await {
+            Ok(Some(())) => Ok(true),
+            // Some stores cannot copy, and a folder needs hard links for it.
+            _ => copy_through_here(self, from, to).await,
+        }
+    }
+
     async fn list(&self, folder: &str) -> Result<Vec<Listed>, ArchiveError> {
         let listed = |meta: object_store::ObjectMeta| Listed {
             name: meta.location.into(),
@@ -221,6 +235,11 @@ impl Objects for Remote {
         };
         Ok(self.request(&self.requests, name, delete).await? == Some(true))
     }
+}
+
+async fn copy_through_here(objects: &(impl Objects + ?Sized), from: &str, to: &str) -> Result<bool, ArchiveError> {
+    let Some(body) = objects.get(from).await? else { return Ok(false) };
+    objects.put(to, body).await.map(|()| true)
 }
 
 /// Conditions are turned off in the client, or refused by an S3 store, or a file system has no hard links.
@@ -287,7 +306,9 @@ mod tests {
         objects.put("a/b/c", "body".into()).await.unwrap();
         assert_eq!(std::fs::read(folder.path().join("new one/a/b/c")).unwrap(), b"body");
         assert_eq!(objects.list("a").await.unwrap().iter().map(|o| (o.name.as_str(), o.bytes)).collect::<Vec<_>>(), [("a/b/c", 4)]);
+        assert!(objects.copy("a/b/c", "x/y").await.unwrap() && !objects.copy("a/none", "x/z").await.unwrap());
         objects.delete("a/b/c").await.unwrap();
+        assert_eq!(objects.get("x/y").await.unwrap().unwrap(), "body");
         objects.delete("a/b/c").await.unwrap();
         assert_eq!(objects.get("a/b/c").await.unwrap(), None);
     }

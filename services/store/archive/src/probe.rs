@@ -1,6 +1,6 @@
 //! Tries everything that backups and audit logs need of a bucket, on one small object.
 //!
-//! They need no ranges, no multipart uploads and no bulk deletion, and accept a listing in any order.
+//! They need no multipart uploads and no bulk deletion, and accept a listing in any order.
 
 use std::time::Duration;
 
@@ -22,6 +22,8 @@ const SECOND: Bytes = Bytes::from_static(b"second\n");
 pub enum Feature {
     ConditionalCreate,
     Listing,
+    /// A read can ask for a part of an object.
+    Ranges,
     Replacement,
     Deletion,
     /// A deletion leaves no old version.
@@ -29,13 +31,14 @@ pub enum Feature {
 }
 
 impl Feature {
-    pub const ALL: &[Self] = &[Self::ConditionalCreate, Self::Listing, Self::Replacement, Self::Deletion, Self::Erasure];
+    pub const ALL: &[Self] = &[Self::ConditionalCreate, Self::Listing, Self::Ranges, Self::Replacement, Self::Deletion, Self::Erasure];
 
     /// Its label in metrics and logs.
     pub fn name(self) -> &'static str {
         match self {
             Self::ConditionalCreate => "conditional_create",
             Self::Listing => "listing",
+            Self::Ranges => "ranges",
             Self::Replacement => "replacement",
             Self::Deletion => "deletion",
             Self::Erasure => "erasure",
@@ -47,6 +50,7 @@ impl Feature {
         match self {
             Self::ConditionalCreate => "the bucket does not support conditional writes, so there are no audit logs; upgrade the store",
             Self::Listing => "the bucket does not list its objects, so no backup can be found; allow listings",
+            Self::Ranges => "the bucket does not return parts of objects, so no volume can be restored; upgrade the store",
             Self::Replacement => "the bucket refuses to replace objects, so nothing expires; use a lock that keeps versions instead",
             Self::Deletion => "the bucket refuses to delete objects, so expired backups, deleted clusters and replaced keys stay; allow deletions",
             Self::Erasure => {
@@ -77,6 +81,14 @@ impl Bucket {
         let creates = unless_refused(self.supports_conditions().await)? == Some(true);
         let is_listed = || async { Ok(unless_refused(objects.list(folder).await)?.is_some_and(|all| all.iter().any(|object| object.name == name))) };
         let lists = eventually(is_listed).await?;
+        let has_part = || async {
+            match objects.get_range(name, 1..3).await {
+                // The library reports a whole object in place of a part like an outage, so a plain read tells the two apart.
+                Err(_) => objects.get(name).await.map(|_| false),
+                Ok(part) => Ok(part == Some(FIRST.slice(1..3))),
+            }
+        };
+        let has_ranges = eventually(has_part).await?;
 
         sleep(PAUSE).await;
         let is_replaced = || async { Ok(objects.get(name).await? == Some(SECOND)) };
@@ -88,6 +100,7 @@ impl Bucket {
         let found = [
             (Feature::ConditionalCreate, creates),
             (Feature::Listing, lists),
+            (Feature::Ranges, has_ranges),
             (Feature::Replacement, replaces),
             (Feature::Deletion, deletes),
             (Feature::Erasure, leaves_version != Some(true)),

@@ -16,17 +16,21 @@ use wheelhouse_base::{ClusterId, Timestamp};
 use wheelhouse_pki::sha256_hex;
 
 use crate::bucket::{ROOT, cluster_folder};
-use crate::{Archive, ArchiveError};
+use crate::{Archive, ArchiveError, Listed};
 
 /// The folder of a repository that holds sealed objects. restic ignores it.
 const SEALED: &str = "wheelhouse";
 /// The folders whose files restic names by their SHA-256.
 const FOLDERS: [&str; 4] = ["data", "index", "keys", "snapshots"];
 const CONFIG: &str = "config";
+/// With a copy's number, the sealed object whose existence makes it a copy.
+pub const MANIFEST_PREFIX: &str = "copy-";
 
 /// A file of restic's, as its REST protocol names it: `config`, or `FOLDER/SHA256`.
-#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
 pub struct ResticFile(String);
+
+wheelhouse_base::serde_as_text!(ResticFile);
 
 /// One repository, which need not exist.
 pub struct Repository {
@@ -41,10 +45,54 @@ pub struct RepositoryListing {
     pub created: i64,
     pub bytes: u64,
     pub files: u64,
+    /// What was written up to its first copy. 0 without a copy.
+    pub first_bytes: u64,
+    pub first_files: u64,
+    /// What was written after its last copy.
+    pub pending_bytes: u64,
     /// The last write, by the bucket's clock.
     pub written: Timestamp,
     /// The names of its sealed objects.
     pub sealed: Vec<String>,
+}
+
+impl RepositoryListing {
+    /// The numbers of its copies.
+    pub fn copies(&self) -> impl Iterator<Item = i64> {
+        self.sealed.iter().filter_map(|name| name.strip_prefix(MANIFEST_PREFIX)?.parse().ok())
+    }
+
+    pub fn has_copy(&self) -> bool {
+        self.copies().next().is_some()
+    }
+
+    /// `objects` are all of its objects, with their paths inside it.
+    fn of(volume: &str, created: i64, objects: &[(&str, &Listed)]) -> Self {
+        let sealed = || objects.iter().filter_map(|(path, object)| Some((path.strip_prefix(SEALED)?.strip_prefix('/')?, object.written)));
+        let copied = || sealed().filter(|(name, _)| name.starts_with(MANIFEST_PREFIX)).map(|(_, written)| Some(written));
+        let (first, last) = (copied().min().flatten(), copied().max().flatten());
+        let mut listing = Self { volume: volume.to_owned(), created, sealed: sealed().map(|(name, _)| name.to_owned()).collect(), ..Self::default() };
+        for (_, object) in objects {
+            listing.bytes += object.bytes;
+            listing.files += 1;
+            listing.written = listing.written.max(object.written);
+            if Some(object.written) <= first {
+                listing.first_bytes += object.bytes;
+                listing.first_files += 1;
+            } else if Some(object.written) > last {
+                listing.pending_bytes += object.bytes;
+            }
+        }
+        listing
+    }
+}
+
+impl std::str::FromStr for ResticFile {
+    type Err = String;
+
+    fn from_str(path: &str) -> Result<Self, String> {
+        Self::parse(path).ok_or_else(|| format!("{path:?} is not a file of restic's"))
+    }
 }
 
 impl ResticFile {
@@ -79,23 +127,18 @@ impl Archive {
         self.put_again(&volumes_marker(&self.cluster), Bytes::new()).await
     }
 
-    /// All repositories of the cluster, from one listing.
+    /// All repositories of the cluster, from one listing, ordered by volume and creation.
     pub async fn repositories(&self) -> Result<Vec<RepositoryListing>, ArchiveError> {
         let folder = volumes_folder(&self.cluster);
         let listed = self.bucket.objects.list(&folder).await?;
         let group = || {
-            let mut found = BTreeMap::new();
+            let mut found: BTreeMap<_, Vec<_>> = BTreeMap::new();
             for object in &listed {
                 let mut parts = object.name.strip_prefix(&folder).unwrap_or_default().splitn(4, '/').skip(1);
                 let (Some(volume), Some(Ok(created)), Some(file)) = (parts.next(), parts.next().map(str::parse), parts.next()) else { continue };
-                let new = || RepositoryListing { volume: volume.to_owned(), created, ..RepositoryListing::default() };
-                let repository = found.entry((volume, created)).or_insert_with(new);
-                repository.bytes += object.bytes;
-                repository.files += 1;
-                repository.written = repository.written.max(object.written);
-                repository.sealed.extend(file.split_once('/').filter(|(folder, _)| *folder == SEALED).map(|(_, name)| name.to_owned()));
+                found.entry((volume, created)).or_default().push((file, object));
             }
-            found.into_values().collect()
+            found.into_iter().map(|((volume, created), objects)| RepositoryListing::of(volume, created, &objects)).collect()
         };
         Ok(self.compute(group).await)
     }
@@ -142,6 +185,27 @@ impl Repository {
         let listed = self.archive.bucket.objects.list(&format!("{}/{folder}", self.folder)).await?;
         let file = |path: &str| ResticFile::parse(path.strip_prefix(&self.folder)?.strip_prefix('/')?);
         Ok(listed.iter().filter_map(|object| Some((file(&object.name)?, object.bytes))).collect())
+    }
+
+    /// All of restic's files, with their sizes. Recent ones may be missing.
+    pub async fn files(&self) -> Result<BTreeMap<ResticFile, u64>, ArchiveError> {
+        let listed = self.archive.bucket.objects.list(&self.folder).await?;
+        let file = |name: &str| {
+            let path = name.strip_prefix(&self.folder)?.strip_prefix('/')?;
+            let pack = path.strip_prefix("data/").and_then(|rest| rest.split_once('/')).map(|(_, pack)| format!("data/{pack}"));
+            ResticFile::parse(pack.as_deref().unwrap_or(path)).filter(|file| self.path(file) == name)
+        };
+        Ok(self.compute(|| listed.iter().filter_map(|object| Some((file(&object.name)?, object.bytes))).collect()).await)
+    }
+
+    /// Duplicates a file of another repository in the same bucket. Returns false if that lacks it.
+    pub async fn copy_from(&self, other: &Self, file: &ResticFile) -> Result<bool, ArchiveError> {
+        self.archive.bucket.objects.copy(&other.path(file), &self.path(file)).await
+    }
+
+    /// Runs `work` in one of the cluster's CPU slots.
+    pub async fn compute<T>(&self, work: impl FnOnce() -> T) -> T {
+        self.archive.compute(work).await
     }
 
     pub async fn put_sealed(&self, name: &str, body: &[u8]) -> Result<(), ArchiveError> {
@@ -207,6 +271,7 @@ mod tests {
         let listed = archive.repositories().await.unwrap();
         assert_eq!(Vec::from_iter(listed.iter().map(|one| (one.created, one.files, one.sealed.len()))), [(7, 3, 1), (70, 1, 0)]);
 
+        assert_eq!(Vec::from_iter(repository.files().await.unwrap()), [(ResticFile::config(), 4), (file("data", "rows"), 4)]);
         repository.delete().await.unwrap();
         assert_eq!(archive.repository("pvc-a", 70).list("index").await.unwrap(), [(file("index", "i"), 1)]);
         assert_eq!(bucket.archived_bytes(&ClusterId::system()).await.unwrap(), 1);

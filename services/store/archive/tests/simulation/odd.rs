@@ -87,6 +87,11 @@ impl Objects for OddStore {
         self.inner.get(name).await
     }
 
+    async fn get_range(&self, name: &str, range: std::ops::Range<u64>) -> Result<Option<Bytes>, ArchiveError> {
+        self.check("range", name)?;
+        self.inner.get_range(name, range).await
+    }
+
     async fn list(&self, folder: &str) -> Result<Vec<Listed>, ArchiveError> {
         self.check("list", folder)?;
         self.inner.list(folder).await

@@ -18,6 +18,7 @@ async fn each_lack_is_named() {
         (OddStore { ignores_conditions: true, ..OddStore::new() }, &[Feature::ConditionalCreate][..]),
         (OddStore { is_versioned: true, ..OddStore::new() }, &[Feature::Erasure]),
         (failing(&["list"], 403), &[Feature::Listing]),
+        (failing(&["range"], 501), &[Feature::Ranges]),
         (failing(&["delete"], 405), &[Feature::Deletion]),
         (failing(&["replace", "delete"], 403), &[Feature::Replacement, Feature::Deletion]),
     ] {
