@@ -28,7 +28,7 @@ pub const DEGRADED: &str = "Degraded";
 
 /// The cluster's changes reach its archive in time. Absent if the service has no archive.
 pub const ARCHIVED: &str = "Archived";
-/// Each node-disk volume has a recent copy. Present only while the cluster runs with the setting `volumeBackups`.
+/// Each node-disk volume has a recent copy. Present only while the cluster runs, and has such volumes and an interval for them.
 pub const VOLUMES_COPIED: &str = "VolumesCopied";
 
 /// Why a condition is what it is.

@@ -1,36 +1,39 @@
 //! Orders the copies that are due, wakes their nodes, and says whether all volumes have theirs.
 //!
-//! It also deletes the pods on lost nodes that hold up a restore. A cluster that has never had a copy costs one watch. Nothing here wakes it.
+//! It also deletes the pods on lost nodes that hold up a restore. A cluster without node-disk volumes costs one watch. Nothing here wakes it.
 
-use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, sleep_until};
-use wheelhouse_base::Timestamp;
-use wheelhouse_client::{Client, PatchKind};
-use wheelhouse_kinds::core::persistentvolume::copies::protocol::ORDER_PREFIX;
-use wheelhouse_kinds::core::persistentvolume::copies::{Mode, STATE_ANNOTATION, Volume};
+use wheelhouse_client::{Client, ClientError, PatchKind};
+use wheelhouse_kinds::core::persistentvolume::copies::departure::REQUEST_ANNOTATION;
 use wheelhouse_kinds::core::persistentvolume::node_disk;
 use wheelhouse_kinds::fleet::conditions::{Reading, VOLUMES_COPIED, reason};
 use wheelhouse_kinds::plan::DeleteOptions;
-use wheelhouse_maintenance::volume_copies::{self as volumes, Copies, NODES_PREFIX, VOLUMES_PREFIX, waiting};
+use wheelhouse_maintenance::backup::RecallError;
+use wheelhouse_maintenance::volume_copies::{Copies, NODES_PREFIX, VOLUMES_PREFIX, waiting};
 use wheelhouse_meta::object::Object;
-use wheelhouse_mvcc::{KeyRange, Snapshot, Txn};
+use wheelhouse_mvcc::{KeyRange, KeyValue, Txn};
 use wheelhouse_runtime::metrics::Gauge;
 
-use super::{client, store_copies};
+use super::departure::Handover;
+use super::pass::Pass;
+use super::{client, mentions, store_copies};
 use crate::load::Loader;
-use crate::{Hooks, NO_ARCHIVE, ReplicaBackup};
+use crate::{Hooks, ReplicaBackup};
 
 /// Exists while the bucket may have repositories of the cluster, so that other clusters need no listing.
 pub(crate) const MARKER: &str = "/wheelhouse/volume-copies";
 /// Between passes while there are volumes to copy. Changes of claims and nodes are noticed that late.
 const TICK: Duration = Duration::from_secs(10);
+/// Between passes while a node's last copies wait for pods to stop.
+const DEPARTURE_TICK: Duration = Duration::from_secs(1);
 /// Changes of many PersistentVolumes share a pass.
 const GATHER: Duration = Duration::from_millis(200);
 
-/// What a leader reports while the cluster has the setting `volumeBackups`.
+/// What a leader reports while the cluster has volumes to copy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Health {
     Copied,
@@ -38,24 +41,6 @@ pub enum Health {
     Starting(usize),
     /// With the first problem.
     Behind(String),
-}
-
-/// The writes of one pass, and what it has found.
-#[derive(Default)]
-pub(super) struct Pass {
-    /// With their new orders.
-    pub due: Vec<Volume>,
-    /// By node, the annotations to set or remove.
-    pub nodes: BTreeMap<String, Map<String, Value>>,
-    /// Pods on lost nodes that hold up a restore.
-    pub stranded: Vec<Value>,
-    /// One for each volume that has a problem.
-    pub problems: Vec<String>,
-    pub without_copy: usize,
-    pub oldest_copy: Option<Timestamp>,
-    /// Something may become due or late without a change of a PersistentVolume.
-    pub ticks: bool,
-    pub has_orders: bool,
 }
 
 pub(crate) struct Leader<'a> {
@@ -88,11 +73,10 @@ impl Leader<'_> {
         let (store, volumes) = (&self.backup.replica.store, &self.backup.volumes);
         let mut settings = volumes.settings.clone();
         let range = KeyRange::prefix(format!("{VOLUMES_PREFIX}{}", node_disk::volume_name("")));
-        // Either loop starts at the first sign of a copy.
+        // Either loop starts at the first sign of a volume or a copy.
         loop {
             let state = store.snapshot();
-            let is_ordered = state.records(&range).any(|record| mentions(&record.value, STATE_ANNOTATION));
-            if is_ordered || state.get(MARKER.as_bytes()).is_some() || volumes.interval().is_some() {
+            if state.records(&range).next().is_some() || state.get(MARKER.as_bytes()).is_some() || !waiting::all(&state).is_empty() {
                 break;
             }
             let revision = state.revision();
@@ -107,21 +91,78 @@ impl Leader<'_> {
         let (mut settings, gauges) = (volumes.settings.clone(), Gauges::new(self.backup));
         loop {
             let (state, interval, now) = (replica.store.snapshot(), volumes.interval(), service.clock.now());
-            let mut pass = replica.server.cpu().compute("archive", || Pass::plan(&state, interval.filter(|_| volumes.archive.is_some()), now)).await;
+            let mut pass = replica.server.cpu().compute("archive", || Pass::plan(&state, interval, volumes.archive.is_some(), now)).await;
             let (revision, needs_marker) = (state.revision(), pass.has_orders && state.get(MARKER.as_bytes()).is_none());
             drop(state);
             if needs_marker && let Err(error) = self.loader.commit(Txn::default().put(MARKER, "")).await {
                 tracing::debug!(cluster = %replica.id.cluster, %error, "failed to note that the cluster has copies of volumes; retrying");
             }
-            pass.write(&self.client()).await;
+            self.write(&mut pass).await;
             gauges.behind.set(pass.problems.len() as f64);
             gauges.oldest.set(pass.oldest_copy.map_or(0.0, |time| time.as_secs() as f64));
-            let health = interval.map(|_| if volumes.archive.is_some() { pass.health() } else { Health::Behind(NO_ARCHIVE.to_owned()) });
+            let health = interval.filter(|_| pass.has_volumes).map(|_| pass.health());
             if std::mem::replace(&mut *self.backup.volume_health.lock(), health.clone()) != health {
                 self.hooks.report_changed();
             }
-            self.wait(range, revision, &mut settings, pass.ticks.then(|| Instant::now() + TICK)).await;
+            let tick = if pass.departures.is_waiting { Some(DEPARTURE_TICK) } else { (pass.ticks || pass.departures.has_failed).then_some(TICK) };
+            tokio::select! {
+                () = self.wait(range, revision, &mut settings, tick.map(|tick| Instant::now() + tick)) => {}
+                () = self.await_request(revision) => {}
+            }
         }
+    }
+
+    /// A write that is refused becomes a problem. One that has met another write is repeated in the next pass.
+    async fn write(&self, pass: &mut Pass) {
+        let (client, problems) = (self.client(), &mut pass.problems);
+        let mut note = |what: String, result: Result<(), ClientError>| {
+            problems.extend(result.err().filter(|error| !error.is_conflict() && !error.is_not_found()).map(|error| format!("{what}: {error}")));
+        };
+        for volume in pass.due.iter().chain(&pass.departures.changed) {
+            let what = format!("claim {}/{}: failed to order a copy on its PersistentVolume", volume.namespace, volume.claim);
+            note(what, store_copies(&client, volume).await);
+        }
+        for handover in &pass.departures.handovers {
+            self.hand_over(handover).await;
+        }
+        let stopped = pass.departures.stopped.iter().map(|pod| (pod, None, "a last copy"));
+        for (pod, grace_period_seconds, held) in pass.stranded.iter().map(|pod| (pod, Some(0), "a restore")).chain(stopped) {
+            let options = DeleteOptions { uid: Some(pod.uid().to_owned()), grace_period_seconds, ..DeleteOptions::default() };
+            let deleted = client.api("", "v1", "pods", pod.namespace()).delete(pod.name(), &options).await;
+            note(format!("failed to delete pod {}/{}, which holds up {held}", pod.namespace(), pod.name()), deleted.map(drop));
+        }
+        // Replies first, because they are conditional.
+        let orders = pass.nodes.iter().map(|(node, annotations)| (node.clone(), json!({"metadata": {"annotations": annotations}})));
+        for (node, patch) in pass.departures.replies.iter().cloned().chain(orders) {
+            let patched = client.api("", "v1", "nodes", "").patch::<Value>(&node, "", PatchKind::Merge, "", &patch).await;
+            note(format!("failed to pass orders to node {node}"), patched.map(drop));
+        }
+    }
+
+    /// The old files are erased afterwards, and the copy may have waited for those of other volumes. So it is checked once more.
+    async fn hand_over(&self, Handover { volume, copy, txn }: &Handover) {
+        let handed = match self.backup.volumes.find(copy).await {
+            Ok(_) => self.loader.commit(txn.clone()).await.map_err(|error| error.to_string()),
+            Err(RecallError::Unreachable(cause)) => {
+                let mut volume = volume.clone();
+                (volume.copies.last, volume.copies.failure) = (None, Some(cause));
+                store_copies(&self.client(), &volume).await.map_err(|error| error.to_string())
+            }
+            Err(error) => Err(error.to_string()),
+        };
+        if let Err(error) = handed {
+            tracing::warn!(cluster = %self.backup.replica.id.cluster, volume = volume.name, error, "failed to give a claim its last copy; retrying");
+        }
+    }
+
+    /// Returns once a node is asked for its last copies after `revision`, or that request is withdrawn.
+    async fn await_request(&self, revision: u64) {
+        let is_asked = |record: &Arc<KeyValue>| mentions(&record.value, REQUEST_ANNOTATION);
+        if let Ok(mut nodes) = self.backup.replica.store.watch(KeyRange::prefix(NODES_PREFIX), revision) {
+            while nodes.next().await.is_ok_and(|changes| !changes.events.iter().any(|event| is_asked(&event.kv) || event.prev.iter().any(is_asked))) {
+            }
+        }
+        sleep(GATHER).await;
     }
 
     /// Returns after a change of the settings, a change in `range` after `revision`, or `deadline`.
@@ -140,86 +181,6 @@ impl Leader<'_> {
     }
 }
 
-impl Pass {
-    /// `interval` is `None` if only users order copies.
-    pub fn plan(state: &Snapshot, interval: Option<Duration>, now: Timestamp) -> Self {
-        let all = KeyRange::prefix(format!("{VOLUMES_PREFIX}{}", node_disk::volume_name("")));
-        let mut pass = Self { ticks: interval.is_some() && state.records(&all).next().is_some(), ..Self::default() };
-        let mut wanted: BTreeMap<String, Map<String, Value>> = BTreeMap::new();
-        for mut volume in volumes::all(state) {
-            pass.has_orders |= volume.copies.ordered > 0;
-            if volume.mode == Mode::Off || (interval.is_none() && !volume.copies.is_open()) {
-                continue;
-            }
-            pass.ticks = true;
-            let problem = volumes::problem(state, &volume, interval, now);
-            pass.problems.extend(problem.map(|problem| format!("claim {}/{}: {problem}", volume.namespace, volume.claim)));
-            let copied_at = volume.copies.last.as_ref().map(|copy| wheelhouse_kinds::time::timestamp(&copy.time));
-            pass.without_copy += usize::from(copied_at.is_none());
-            pass.oldest_copy = pass.oldest_copy.into_iter().chain(copied_at).min();
-            // A node is woken only for an order that is stored, so a new one reaches it in the next pass.
-            wanted.entry(volume.node.clone()).or_default().insert(format!("{ORDER_PREFIX}{}", volume.name), volume.copies.ordered.to_string().into());
-            if interval.is_some_and(|interval| volume.copies.is_due(interval, now)) {
-                volume.copies.order(now);
-                pass.due.push(volume);
-            }
-        }
-        for record in state.records(&KeyRange::prefix(NODES_PREFIX)) {
-            let name = String::from_utf8_lossy(&record.key[NODES_PREFIX.len()..]).into_owned();
-            let mut changes = wanted.remove(&name).unwrap_or_default();
-            if changes.is_empty() && !mentions(&record.value, ORDER_PREFIX) {
-                continue;
-            }
-            for (key, present) in volumes::decode(record).annotations().into_iter().flatten().filter(|(key, _)| key.starts_with(ORDER_PREFIX)) {
-                if changes.entry(key.clone()).or_insert(Value::Null) == present {
-                    changes.remove(key);
-                }
-            }
-            pass.ticks |= !changes.is_empty();
-            pass.nodes.extend((!changes.is_empty()).then_some((name, changes)));
-        }
-        for claim in waiting::all(state) {
-            // Neither the deletion of a pod nor the loss of a node changes a PersistentVolume.
-            pass.ticks = true;
-            pass.stranded.extend(claim.stranded_pods(state).cloned());
-        }
-        pass
-    }
-
-    /// A write that is refused becomes a problem. One that has met another write is repeated in the next pass.
-    async fn write(&mut self, client: &Client) {
-        let is_refusal = |error: &wheelhouse_client::ClientError| !error.is_conflict() && !error.is_not_found();
-        for volume in &self.due {
-            if let Some(error) = store_copies(client, volume).await.err().filter(is_refusal) {
-                self.problems.push(format!("claim {}/{}: failed to order a copy on its PersistentVolume: {error}", volume.namespace, volume.claim));
-            }
-        }
-        for pod in &self.stranded {
-            let options = DeleteOptions { uid: Some(pod.uid().to_owned()), grace_period_seconds: Some(0), ..DeleteOptions::default() };
-            if let Some(error) = client.api("", "v1", "pods", pod.namespace()).delete(pod.name(), &options).await.err().filter(is_refusal) {
-                self.problems.push(format!("failed to delete pod {}/{}, which holds up a restore: {error}", pod.namespace(), pod.name()));
-            }
-        }
-        for (node, annotations) in &self.nodes {
-            let patch = json!({"metadata": {"annotations": annotations}});
-            if let Some(error) =
-                client.api("", "v1", "nodes", "").patch::<Value>(node, "", PatchKind::Merge, "", &patch).await.err().filter(is_refusal)
-            {
-                self.problems.push(format!("failed to pass orders to node {node}: {error}"));
-            }
-        }
-    }
-
-    pub fn health(&self) -> Health {
-        match &self.problems[..] {
-            [] if self.without_copy > 0 => Health::Starting(self.without_copy),
-            [] => Health::Copied,
-            [only] => Health::Behind(only.clone()),
-            [first, others @ ..] => Health::Behind(format!("{first} (and {} more)", others.len())),
-        }
-    }
-}
-
 impl Gauges {
     fn new(backup: &ReplicaBackup) -> Self {
         let metrics = backup.replica.server.metrics_without_store();
@@ -235,9 +196,4 @@ impl Drop for Gauges {
         self.behind.set(0.0);
         self.oldest.set(0.0);
     }
-}
-
-/// Saves decoding the records that cannot have an annotation.
-fn mentions(value: &[u8], annotation: &str) -> bool {
-    memchr::memmem::find(value, annotation.as_bytes()).is_some()
 }

@@ -6,6 +6,7 @@
 //! download.rs  any replica serves one copy to the node of a waiting claim     quota.rs      counts what the cluster stores
 //! history.rs   finds a copy, and lists those of a claim                       inventory.rs  checks that a copy is whole, with restic.rs
 //! adoption.rs  gives a clone its own files of its source's copies             locate.rs and verify.rs serve an operator's commands
+//! pass.rs      plans what the leader writes                                   departure.rs  plans the last copies of a node that is to go
 //! ```
 //!
 //! A volume gets a new restic repository each week, after a loss, and when its old copies crowd the quota. Each has a random password that is
@@ -13,12 +14,16 @@
 //! the files that restic had used by then, and a restore sees only those, so nothing that a node uploads later can spoil it.
 
 mod adoption;
+mod departure;
 mod download;
 mod expiry;
 mod history;
 mod inventory;
 mod leader;
 pub mod locate;
+mod pass;
+#[cfg(test)]
+mod pass_tests;
 mod quota;
 mod restic;
 mod retention;
@@ -172,6 +177,11 @@ fn client(server: &Arc<ApiServer>) -> Client {
 async fn store_copies(client: &Client, volume: &Volume) -> Result<(), ClientError> {
     let volumes = client.api("", "v1", "persistentvolumes", "");
     volumes.patch::<serde_json::Value>(&volume.name, "", PatchKind::Merge, "", &volume.patch()).await.map(drop)
+}
+
+/// Saves decoding the records that cannot have an annotation or a field.
+fn mentions(value: &[u8], text: &str) -> bool {
+    memchr::memmem::find(value, text.as_bytes()).is_some()
 }
 
 fn refusal(message: impl Into<String>) -> Box<Status> {

@@ -24,7 +24,8 @@ use wheelhouse_objects::query::Query;
 use wheelhouse_pki::sha256_hex;
 use wheelhouse_store::Store;
 
-use super::leader::{Health, Pass};
+use super::leader::Health;
+use super::pass::Pass;
 use super::{client, store_copies};
 use crate::keys::{self, FOUNDED, Founded};
 use crate::tests::world::{MemoryGroup, World};
@@ -44,7 +45,7 @@ impl Cluster {
         let orders = watch::Sender::new(group.spec(1));
         orders.send_modify(|orders| orders.origin = origin);
         let backup = ReplicaBackup::new(world.service("unused".as_ref(), true), group.join(orders));
-        group.put("core/nodes/a", &json!({"metadata": {"name": "a"}})).await;
+        group.put("core/nodes/a", &json!({"metadata": {"name": "a", "annotations": {"storage.wheelhouse.dev/disk": "{}"}}})).await;
         let cluster = Self { group, backup };
         cluster.add_volume("data", "u").await;
         cluster
@@ -267,7 +268,7 @@ async fn bucket_that_replaces_nothing_takes_repeated_uploads_and_later_weeks() {
 async fn node_is_woken_once_its_order_is_stored_and_released_when_copies_stop() {
     let world = World::new();
     let cluster = Cluster::new(&world, 1, None).await;
-    let plan = |interval| Pass::plan(&cluster.group.store.snapshot(), interval, world.clock.now());
+    let plan = |interval| Pass::plan(&cluster.group.store.snapshot(), interval, true, world.clock.now());
     let key = format!("{ORDER_PREFIX}pvc-u");
     assert!(plan(None).due.is_empty() && plan(None).nodes.is_empty() && !plan(None).ticks);
     assert_eq!((plan(Some(DAY)).due.len(), plan(Some(DAY)).health()), (1, Health::Starting(1)));
@@ -302,7 +303,7 @@ async fn only_a_deleted_pod_of_a_waiting_claim_on_a_lost_node_is_stranded() {
         let spec = json!({"nodeName": "a", "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": claim}}]});
         cluster.group.put(&format!("core/pods/db/{name}"), &json!({"metadata": metadata, "spec": spec})).await;
     }
-    let plan = || Pass::plan(&cluster.group.store.snapshot(), None, world.clock.now());
+    let plan = || Pass::plan(&cluster.group.store.snapshot(), None, true, world.clock.now());
     assert!(plan().ticks && plan().stranded.is_empty());
     let silent = json!({"metadata": {"name": "a"}, "status": {"conditions": [{"type": "Ready", "status": "Unknown"}]}});
     cluster.group.put("core/nodes/a", &silent).await;

@@ -296,6 +296,8 @@ pub mod reason {
     pub const CLUSTER_NOT_READY: &str = "ClusterNotReady";
     /// Something in the provider that the spec names does not belong to this tenant, or is not there.
     pub const NOT_ALLOWED: &str = "NotAllowed";
+    /// A machine stays because its volumes lack their last copy; the message names the claim and the cause.
+    pub const LAST_COPY_FAILED: &str = "LastCopyFailed";
     /// Machines are being made.
     pub const SCALING_UP: &str = "ScalingUp";
     /// Machines are being drained and ended.

@@ -31,6 +31,9 @@ pub const STATE_ANNOTATION: &str = "storage.wheelhouse.dev/copies";
 /// Claim annotation: `off` for no copies, or `live` for copies without a pause.
 pub const MODE_ANNOTATION: &str = "storage.wheelhouse.dev/backup";
 
+/// The first copies of volumes that have existed without any are spread over this, because each uploads everything.
+pub const FIRST_COPY_SPREAD: Duration = Duration::from_secs(86_400);
+
 /// Before the first retry. Later ones wait a whole interval, because each attempt pauses the pods.
 const RETRY: Duration = Duration::from_secs(5 * 60);
 /// An order from further in the future was written by a wrong clock, and must not delay the next one.
@@ -71,6 +74,9 @@ pub struct Copies {
     pub failure: Option<String>,
     /// Failures in a row.
     pub failures: u32,
+    /// The first order is not given before this.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub first_at: Option<Time>,
 }
 
 /// A complete copy.
@@ -98,6 +104,7 @@ pub struct Volume {
     pub copies: Copies,
     /// Set while its machine waits for its [last copy](departure), to the number of that order, or to 0 before it is given.
     pub leaving: Option<u64>,
+    pub created: Timestamp,
 }
 
 impl Mode {
@@ -126,7 +133,10 @@ impl Copies {
 
     pub fn is_due(&self, interval: Duration, now: Timestamp) -> bool {
         let wait = if self.failures == 1 { RETRY.min(interval) } else { interval };
-        !self.is_open() && self.ordered_at.as_ref().map(timestamp).is_none_or(|at| now.since(at) >= wait || at.since(now) > MAX_CLOCK_SKEW)
+        let is_deferred = self.first_at.as_ref().map(timestamp).is_some_and(|at| now < at && at.since(now) <= FIRST_COPY_SPREAD);
+        !self.is_open()
+            && !is_deferred
+            && self.ordered_at.as_ref().map(timestamp).is_none_or(|at| now.since(at) >= wait || at.since(now) > MAX_CLOCK_SKEW)
     }
 
     /// Orders a copy of the files as they are from now on. A copy that is under way does not count for it.
@@ -134,6 +144,7 @@ impl Copies {
         if !self.is_open() {
             self.ordered_at = Some(api_time(now));
         }
+        self.first_at = None;
         self.ordered = self.ordered.max(self.ended).saturating_add(1);
     }
 
@@ -178,12 +189,15 @@ impl Volume {
             mode: Mode::of(claim),
             copies: Copies::of(volume),
             leaving: volume.annotation(departure::LEAVING_ANNOTATION).map(|order| order.parse().unwrap_or(0)),
+            created: Time::deserialize(&volume["metadata"]["creationTimestamp"]).map(|time| timestamp(&time)).unwrap_or_default(),
         })
     }
 
-    /// The merge patch that stores `copies`, unless the PersistentVolume has changed since it was read.
+    /// The merge patch that stores `copies` and `leaving`, unless the PersistentVolume has changed since it was read.
     pub fn patch(&self) -> Value {
-        json!({"metadata": {"resourceVersion": self.resource_version, "annotations": {STATE_ANNOTATION: json!(self.copies).to_string()}}})
+        let leaving = self.leaving.map(|order| order.to_string());
+        let annotations = json!({STATE_ANNOTATION: json!(self.copies).to_string(), departure::LEAVING_ANNOTATION: leaving});
+        json!({"metadata": {"resourceVersion": self.resource_version, "annotations": annotations}})
     }
 
     /// Why the volume lacks a copy that it should have. `node` is its Node, and an open order is late after `patience`.

@@ -194,8 +194,8 @@ super::definition::declare! {
     VOLUME_BACKUPS: Option<Duration> = {
         name: "volumeBackups",
         description: "How often each node-disk volume is copied to the archive, from 15m to 1d. Its pods pause briefly for each copy.",
-        default: "none",
-        example: "1h",
+        default: "1h",
+        example: "6h",
         role: Some(Role::Admin),
     } where |interval| match interval.map(|interval| interval.as_secs()) {
         None | Some(900..=86_400) => Ok(()),
