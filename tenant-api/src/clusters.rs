@@ -243,6 +243,7 @@ pub async fn remove(caller: &Caller, name: &str, shown: Option<&str>) -> Result<
         let cluster = find(caller, name).await?;
         deletion_protection::check_cluster(&cluster)?;
         if attempt == 1 {
+            crate::node_groups::check_suspended(caller, &cluster).await?;
             crate::node_groups::record_deletion(caller, |group| group.spec.cluster_ref == name, shown).await?;
         }
         let options = DeleteOptions { resource_version: cluster.metadata.resource_version, ..DeleteOptions::default() };

@@ -267,6 +267,26 @@ pub(crate) async fn record_deletion(caller: &Caller, concerns: impl Fn(&NodeGrou
     Ok(groups)
 }
 
+/// Fails with 409 if deleting a suspended cluster would erase claims without a last copy, because their machines cannot be stopped and kept.
+pub(crate) async fn check_suspended(caller: &Caller, cluster: &wheelhouse_kinds::fleet::Cluster) -> Result<(), Problem> {
+    if !cluster.spec.suspended || cluster.is_deleting() {
+        return Ok(());
+    }
+    let groups: Vec<NodeGroup> = caller.node_groups().items(&ListOptions::default()).await.map_err(|error| Problem::from_client(WHAT, "", &error))?;
+    let keeps_running = |group: &NodeGroup| {
+        let mut conditions = group.status.iter().flat_map(|status| &status.conditions);
+        group.spec.spot || conditions.any(|condition| condition.type_ == wheelhouse_tenant_types::scaling::ALWAYS_ON)
+    };
+    let name = cluster.name();
+    match groups.iter().find(|group| group.spec.cluster_ref == name && keeps_running(group) && consent::may_need_last_copy(group)) {
+        Some(group) => Err(Problem::conflict(format!(
+            "the volumes of node group {:?} need a last copy, which a suspended cluster cannot take; run `wheelhouse cluster resume {name}` first",
+            group.group_name()
+        ))),
+        None => Ok(()),
+    }
+}
+
 /// The value of [`consent::SHOWN_HEADER`]. One that is not text matches no volumes.
 pub(crate) fn shown_in(headers: &HeaderMap) -> Option<&str> {
     headers.get(consent::SHOWN_HEADER).map(|value| value.to_str().unwrap_or_default())

@@ -122,6 +122,14 @@ pub fn shown<'a>(groups: impl IntoIterator<Item = &'a crate::NodeGroup>) -> Stri
     if items.is_empty() { "none".to_owned() } else { items.join(",") }
 }
 
+/// Whether a deleted cluster must go on serving for this group: one of its machines has claims, or its volumes are just being read.
+pub fn may_need_last_copy(group: &NodeGroup) -> bool {
+    let machines = group.status.iter().flat_map(|status| &status.instances).filter(|machine| machine.state != "Terminating");
+    let holders = Inventory::of(group).unwrap_or_default().holders;
+    let is_refreshing = group.annotation(annotations::REFRESH_VOLUMES.key).is_some();
+    machines.into_iter().any(|machine| is_refreshing || find(&holders, &machine.node).is_some_and(|holder| holder.has_claims))
+}
+
 /// The entry of `node`.
 pub fn find<'a>(holders: &'a [Holder], node: &str) -> Option<&'a Holder> {
     holders.iter().find(|holder| holder.node == node)

@@ -79,16 +79,18 @@ fn warning(group: &NodeGroup, staying: usize, remedy: &str) -> Option<String> {
     let removed = holders.len().checked_sub(staying).filter(|removed| *removed > 0)?;
     let which = if staying == 0 { String::new() } else { format!("{removed} of ") };
     let fate = match (group.provider.as_str(), group.spot) {
-        ("local", _) => "Such a machine does not come back. The files move to `nodes/volumes` in the service's data directory.".to_owned(),
+        ("local", _) => "its files move to `nodes/volumes` in the service's data directory.".to_owned(),
         _ if group.conditions.iter().any(|condition| condition.type_ == crate::scaling::ALWAYS_ON) => {
-            "This provider cannot stop machines, so the data is erased.".to_owned()
+            "this provider cannot stop machines, so the data is erased.".to_owned()
         }
         (_, true) => "Spot Instances cannot be stopped, so the data is erased.".to_owned(),
-        _ => format!("Such a machine is stopped, and erased after {RETENTION_DAYS} days; until then, {remedy}."),
+        _ => format!("its machine is stopped, and erased after {RETENTION_DAYS} days; until then, {remedy}."),
     };
     let holders = holders.join(SEPARATOR);
     let undo = if holders.contains("deleted ") { " An undo needs the machine to bring back a deleted volume." } else { "" };
-    Some(format!("This removes {which}the machines of node group {} that hold volumes: {holders}.{undo} {fate}", group.name))
+    let copies = "If the service keeps backups, each node-disk claim first gets a last copy, and is filled from it when a pod next needs it.";
+    let rest = format!("For any other volume, or one that has opted out: {fate}");
+    Some(format!("This removes {which}the machines of node group {} that hold volumes: {holders}. {copies} {rest}{undo}", group.name))
 }
 
 #[cfg(test)]

@@ -21,7 +21,7 @@ use wheelhouse_kinds::plan::{DeleteOptions, Effect, EffectKind, Operation, Patch
 use wheelhouse_kinds::reconciler::{Context, Reconciler, Trigger};
 use wheelhouse_kinds::view::{Key, ObjectChange, Record, View};
 
-use crate::cluster::Settings;
+use crate::cluster::{Settings, last_copies};
 use crate::names::{CLUSTER_LABEL, CLUSTERS, NODE_GROUP_ACCESS_NAMESPACE, NODE_GROUPS, SECRETS};
 
 /// How long a credential lives: long enough for a day without the fleet, short enough to be worth little when it is stolen.
@@ -61,7 +61,7 @@ impl Reconciler for NodeGroupAccessReconciler {
     fn reconcile(&self, key: &Key, view: &View, cx: &Context<'_>, memory: &mut Memory) -> Plan {
         let mut plan = Plan::default();
         if *key.namespace == *NODE_GROUP_ACCESS_NAMESPACE {
-            let needs_it = |owner: Key| with_groups(view, &owner).is_some_and(|cluster| *cluster.cluster_id().as_str() == *key.name);
+            let needs_it = |owner: Key| self.with_groups(view, &owner, cx.now).is_some_and(|cluster| *cluster.cluster_id().as_str() == *key.name);
             let is_unused = |secret: &&Arc<Record>| CLUSTER.get(&secret.meta).is_some_and(|owner| !needs_it(owner));
             plan.operations.extend(view.record(&SECRETS, key).filter(is_unused).map(|secret| delete(secret)));
             return plan;
@@ -69,9 +69,9 @@ impl Reconciler for NodeGroupAccessReconciler {
         let id = view.get::<Cluster>(&key.namespace, &key.name).map(|cluster| cluster.cluster_id().to_string());
         let present = id.as_deref().and_then(|id| view.record(&SECRETS, &Key::new(NODE_GROUP_ACCESS_NAMESPACE, id)));
         let present = present.filter(|secret| CLUSTER.get(&secret.meta).as_ref() == Some(key));
-        let wanted = with_groups(view, key);
+        let wanted = self.with_groups(view, key, cx.now);
         plan.operations.extend(present.filter(|_| wanted.is_none()).map(|secret| delete(secret)));
-        let (Some(cluster), Some(id)) = (wanted.filter(|cluster| cluster.is_ready()), id) else {
+        let (Some(cluster), Some(id)) = (wanted.filter(|cluster| cluster.is_ready() || cluster.is_deleting()), id) else {
             memory.remove(key);
             return plan;
         };
@@ -106,10 +106,13 @@ impl Reconciler for NodeGroupAccessReconciler {
     }
 }
 
-/// The cluster, if it needs a credential.
-fn with_groups(view: &View, key: &Key) -> Option<Arc<Cluster>> {
-    let cluster = view.get::<Cluster>(&key.namespace, &key.name).filter(|cluster| !cluster.is_deleting())?;
-    view.list::<NodeGroup>(Some(&key.namespace)).any(|group| *group.spec.cluster_ref == *key.name).then_some(cluster)
+impl NodeGroupAccessReconciler {
+    /// The cluster, if it needs a credential.
+    fn with_groups(&self, view: &View, key: &Key, now: Timestamp) -> Option<Arc<Cluster>> {
+        let serves = |cluster: &Arc<Cluster>| !cluster.is_deleting() || last_copies::are_awaited(cluster, view, &self.settings, now);
+        let cluster = view.get::<Cluster>(&key.namespace, &key.name).filter(serves)?;
+        view.list::<NodeGroup>(Some(&key.namespace)).any(|group| *group.spec.cluster_ref == *key.name).then_some(cluster)
+    }
 }
 
 fn delete(secret: &Record) -> Operation {
@@ -200,7 +203,8 @@ mod tests {
 
     #[test]
     fn a_cluster_with_groups_has_a_credential_that_is_renewed_and_goes_with_the_last_group() {
-        let settings = Settings { base_domain: "x.internal".into(), endpoint: "https://e:6443".into(), patience: Default::default(), has_archive: false };
+        let settings =
+            Settings { base_domain: "x.internal".into(), endpoint: "https://e:6443".into(), patience: Default::default(), has_archive: false };
         let reconciler = NodeGroupAccessReconciler { settings };
         let (mut view, mut memory, mut effects, key) = (View::default(), Memory::default(), Effects::new(), Key::new("tenant-t", "demo"));
         let cluster = ready_cluster();

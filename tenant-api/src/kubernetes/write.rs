@@ -103,6 +103,7 @@ async fn delete_unprotected(call: &Call, mut options: Value) -> Result<Written, 
         let cluster: Cluster = call.caller.client().read(&call.url(&[])).await?;
         // Forbidden, as from an admission plugin: clients retry a conflict.
         deletion_protection::check_cluster(&cluster).map_err(|problem| Failure::new(403, problem.detail))?;
+        node_groups::check_suspended(&call.caller, &cluster).await.map_err(|problem| Failure::new(403, problem.detail))?;
         if !options["preconditions"].is_object() && !options["preconditions"].is_null() {
             return Err(Failure::new(400, "preconditions must be an object"));
         }

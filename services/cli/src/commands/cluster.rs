@@ -124,7 +124,7 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
         }
         Cluster::Delete { name, yes, wait } => {
             let effect = format!("This deletes cluster {name} and everything in it, and terminates the machines of its node groups.");
-            let effect = format!("{effect} If the service keeps backups, its objects can be undeleted for 7 days.");
+            let effect = format!("{effect} If the service keeps backups, it can be undeleted for 7 days.");
             let groups = async || api.node_groups(&name).await.into_iter().flatten().map(|group| group.value).collect();
             let ask = || if yes { Ok(()) } else { confirm(&name, &effect) };
             let send = async |shown: String| api.showing(&shown)?.delete_cluster(&name).await;
@@ -133,7 +133,10 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
                 let what = format!("cluster {name} still exists");
                 let mut progress = Progress::default();
                 let tell = |cluster: &Reply<types::Cluster>| {
-                    archive_problem(cluster).into_iter().for_each(|problem| progress.say(&format!("cluster {name}: {problem}")))
+                    archive_problem(cluster)
+                        .or_else(|| awaited_copies(cluster))
+                        .into_iter()
+                        .for_each(|problem| progress.say(&format!("cluster {name}: {problem}")))
                 };
                 let followed = api.follow_cluster(&name, limit, &what, tell, |cluster| cluster.is_none()).await;
                 progress.finish(followed.is_ok());
@@ -271,6 +274,12 @@ pub async fn ready(api: &Api, name: &str, limit: Duration) -> Result<Reply<types
 /// A deletion waits for the last upload, or has given up on it.
 fn archive_problem(cluster: &types::Cluster) -> Option<&str> {
     Some(&cluster.conditions.iter().find(|condition| condition.type_ == "Archived" && condition.status == "False")?.message)
+}
+
+/// What a deletion waits for, while the cluster's node groups may still be copying their volumes.
+fn awaited_copies(cluster: &types::Cluster) -> Option<&str> {
+    let find = |kind: &str| cluster.conditions.iter().find(|condition| condition.type_ == kind);
+    find("VolumesCopied").and(find("Progressing")).map(|progressing| progressing.message.as_str()).filter(|message| !message.is_empty())
 }
 
 fn is_restoring(cluster: &types::Cluster) -> bool {

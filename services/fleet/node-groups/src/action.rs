@@ -25,6 +25,8 @@ pub enum Action {
     Cordon { node: String, reason: String, since: Timestamp },
     /// Cancels a drain: removes the mark, and lets pods and load balancers use the node again.
     Uncordon { node: String },
+    /// Asks the cluster's leader for the last copies of a node's volumes. `Uncordon` withdraws that.
+    RequestLastCopy { node: String },
     /// Asks the API server to evict, which holds the budgets exactly.
     Evict { namespace: String, name: String },
     /// Reads the end of a machine's console, before it is gone.
@@ -76,6 +78,7 @@ impl fmt::Display for Action {
             Action::Prepare { fingerprint } => write!(f, "prepare {fingerprint}"),
             Action::Launch(launch) => write!(f, "launch {} attempt {} from {}", launch.ordinal, launch.attempt, launch.template),
             Action::Cordon { node, reason, since } => write!(f, "cordon {node}: {reason} since {}", since.as_secs()),
+            Action::RequestLastCopy { node } => write!(f, "request the last copies of {node}"),
             Action::Evict { namespace, name } => write!(f, "evict {namespace}/{name}"),
             Action::ReadConsole { instance } => write!(f, "read console of {instance}"),
             Action::Terminate { instance, why } => write!(f, "terminate {}: {why}", instance.id()),

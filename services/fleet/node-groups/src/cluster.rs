@@ -20,6 +20,7 @@ use wheelhouse_base::{Clock, SystemClock, Timestamp};
 use wheelhouse_client::events::EventRecorder;
 use wheelhouse_client::kubeconfig::Connection;
 use wheelhouse_client::{Client, ClientError, ListOptions, PatchKind};
+use wheelhouse_kinds::core::persistentvolume::copies::departure::{Progress, REQUEST_ANNOTATION};
 use wheelhouse_kinds::core::secret::bootstrap_token::{self, BootstrapToken};
 use wheelhouse_kinds::fleet::conditions::{self, READY, reason::SUSPENDED};
 use wheelhouse_kinds::fleet::node_group::{FIELD_MANAGER, NODE_LABEL};
@@ -28,6 +29,7 @@ use wheelhouse_kinds::plan::{DeleteOptions, EventNote};
 use wheelhouse_kinds::time::api_time;
 use wheelhouse_pki::{CertificateInfo, SIGNING_CAS_ANNOTATION, Validity};
 use wheelhouse_schema::minor_number;
+use wheelhouse_tenant_types::consent;
 
 use crate::data;
 use crate::well_known::{EXCLUDE_FROM_LOAD_BALANCERS_LABEL, UNINITIALIZED_TAINT};
@@ -69,7 +71,8 @@ pub trait TenantCluster: Send + Sync {
     /// Nodes and volumes always; pods and budgets where `busy` says that somebody may have to move.
     async fn look(&self, group: &str, busy: bool) -> ClusterSeen;
     async fn cordon(&self, node: &str, reason: &str, since: Timestamp) -> Result<(), ClientError>;
-    /// Undoes `cordon`, and with `include` also `exclude_from_load_balancers`.
+    async fn request_last_copy(&self, node: &str) -> Result<(), ClientError>;
+    /// Undoes `cordon` and `request_last_copy`, and with `include` also `exclude_from_load_balancers`.
     async fn uncordon(&self, node: &str, include: bool) -> Result<(), ClientError>;
     /// `Ok(false)`: a budget refused it.
     async fn evict(&self, namespace: &str, pod: &str) -> Result<bool, ClientError>;
@@ -84,6 +87,8 @@ pub trait TenantCluster: Send + Sync {
     async fn lacks_token(&self, id: &str) -> Result<bool, ClientError>;
     /// Whether the CA was rotated after `time`. Unknown counts as yes.
     fn has_rotated_since(&self, time: Timestamp) -> bool;
+    /// Whether the cluster is deleted, and serves only for last copies.
+    fn is_closing(&self) -> bool;
 }
 
 /// Finds a group's cluster.
@@ -123,8 +128,10 @@ impl FleetClusters {
             clusters.find(&group.spec.cluster_ref).await.map_err(|error| unreachable("failed to read the Cluster", &error))?;
         let owner = group.metadata.owner_references.iter().flatten().find(|owner| owner.kind == "Cluster");
         // One of the same name that was made later is another cluster.
-        let cluster = cluster.filter(|cluster| !cluster.is_deleting() && owner.is_none_or(|owner| owner.uid == cluster.uid()));
-        let Some(cluster) = cluster else { return Err(ClusterSeen::Gone) };
+        let cluster = cluster.filter(|cluster| owner.is_none_or(|owner| owner.uid == cluster.uid()));
+        let serves = |cluster: &Cluster| !cluster.is_deleting() || (!is_suspended(cluster) && consent::may_need_last_copy(group));
+        let Some(cluster) = cluster.filter(serves) else { return Err(ClusterSeen::Gone) };
+        let is_closing = cluster.is_deleting();
         if is_suspended(&cluster) {
             return Err(ClusterSeen::Suspended);
         }
@@ -132,7 +139,9 @@ impl FleetClusters {
         let secret: Option<Value> =
             secrets.find(cluster.cluster_id().as_str()).await.map_err(|error| unreachable("failed to read the cluster's kubeconfig", &error))?;
         let text = secret.and_then(|secret| STANDARD.decode(secret["data"][ACCESS_KEY].as_str()?).ok());
-        let Some(text) = text.and_then(|bytes| String::from_utf8(bytes).ok()) else { return Err(ClusterSeen::NotReady) };
+        // The fleet takes the credential away when a deleted cluster stops serving.
+        let missing = if is_closing { ClusterSeen::Gone } else { ClusterSeen::NotReady };
+        let text = text.and_then(|bytes| String::from_utf8(bytes).ok()).ok_or(missing)?;
         let connection = Connection::parse(&text).map_err(|error| unreachable("invalid cluster kubeconfig", &error))?;
         let client = connection.client().map_err(|error| unreachable("invalid cluster kubeconfig", &error))?;
         let ca_cert_hash = connection.authority().and_then(|der| wheelhouse_pki::spki_hash(der).ok());
@@ -142,7 +151,7 @@ impl FleetClusters {
         let ca_not_before = authority.map(|authority| authority.validity.not_before);
         let (endpoint, server_name) = (connection.target.address.clone(), connection.target.server_name.clone());
         let ca = wheelhouse_pki::certificates_to_pem(connection.authority());
-        Ok(ThroughEndpoint { client: client.user_agent(FIELD_MANAGER), endpoint, server_name, ca_cert_hash, ca, ca_not_before })
+        Ok(ThroughEndpoint { client: client.user_agent(FIELD_MANAGER), endpoint, server_name, ca_cert_hash, ca, ca_not_before, is_closing })
     }
 }
 
@@ -153,6 +162,7 @@ struct ThroughEndpoint {
     ca_cert_hash: String,
     ca: String,
     ca_not_before: Option<Timestamp>,
+    is_closing: bool,
 }
 
 impl ThroughEndpoint {
@@ -197,6 +207,10 @@ impl TenantCluster for ThroughEndpoint {
         self.ca_not_before.is_none_or(|not_before| precedes_ca(time, not_before))
     }
 
+    fn is_closing(&self) -> bool {
+        self.is_closing
+    }
+
     async fn look(&self, group: &str, busy: bool) -> ClusterSeen {
         match tokio::time::timeout(ANSWER, self.see(group, busy)).await {
             Ok(Ok(seen)) => seen,
@@ -211,8 +225,13 @@ impl TenantCluster for ThroughEndpoint {
         gone_is_fine(self.client.api("", "v1", "nodes", "").patch::<Value>(node, "", PatchKind::Merge, "", &patch).await)
     }
 
+    async fn request_last_copy(&self, node: &str) -> Result<(), ClientError> {
+        let patch = json!({"metadata": {"annotations": {REQUEST_ANNOTATION: Progress::Requested}}});
+        gone_is_fine(self.client.api("", "v1", "nodes", "").patch::<Value>(node, "", PatchKind::Merge, "", &patch).await)
+    }
+
     async fn uncordon(&self, node: &str, include: bool) -> Result<(), ClientError> {
-        let mut patch = json!({"metadata": {"annotations": {DRAIN_ANNOTATION: null}}, "spec": {"unschedulable": null}});
+        let mut patch = json!({"metadata": {"annotations": {DRAIN_ANNOTATION: null, REQUEST_ANNOTATION: null}}, "spec": {"unschedulable": null}});
         if include {
             patch["metadata"]["labels"] = json!({EXCLUDE_FROM_LOAD_BALANCERS_LABEL: null});
         }

@@ -100,6 +100,7 @@ impl Controller {
         let world = World {
             group: &group,
             cluster: &seen,
+            is_closing: opened.as_ref().is_ok_and(|cluster| cluster.is_closing()),
             instances: instances.as_deref(),
             places: self.provider.places(&group.spec),
             has_console: self.provider.has_console(),
@@ -221,6 +222,7 @@ impl Controller {
             }
             Action::CleanUp => self.provider.clean_up(owner).await.map_err(|error| self.trouble(memory, &error)),
             Action::Cordon { node, reason, since } => self.asked(cluster.ok_or(Cut::Failed)?.cordon(node, reason, *since).await),
+            Action::RequestLastCopy { node } => self.asked(cluster.ok_or(Cut::Failed)?.request_last_copy(node).await),
             // What a budget refuses is seen in the budget at the next look.
             Action::Evict { namespace, name } => self.asked(cluster.ok_or(Cut::Failed)?.evict(namespace, name).await.map(drop)),
             Action::DeleteNode { node } => self.asked(cluster.ok_or(Cut::Failed)?.delete_node(node).await),

@@ -3,6 +3,7 @@
 //! | Volume | Known from |
 //! |---|---|
 //! | Claimed, or once claimed, and its affinity names the node | The PersistentVolume |
+//! | Without a claim, if it has the policy `Retain` or is a node-disk volume | The same |
 //! | The same, `local` or `hostPath`, and its affinity selects the node's labels | Both objects |
 //! | Deleted, and waiting for an undo | The Node |
 //! | Created or recovered, and still without a PersistentVolume | The Node |
@@ -38,13 +39,15 @@ pub type Holdings = BTreeMap<String, Vec<Volume>>;
 pub struct Volume {
     /// The name of its PersistentVolume, which it keeps through a deletion and an undo.
     pub name: String,
-    /// What users see: `NAMESPACE/CLAIM`, `deleted NAME` or `new NAME`.
+    /// What users see: `NAMESPACE/CLAIM`, `unclaimed NAME`, `deleted NAME` or `new NAME`.
     pub label: String,
+    /// It is a bound node-disk volume. Whether its claim has opted out of copies, only the cluster's leader knows.
+    pub may_get_copy: bool,
 }
 
 impl Volume {
     pub(crate) fn deleted(name: &str) -> Self {
-        Self { name: name.to_owned(), label: format!("{DELETED}{name}") }
+        Self { name: name.to_owned(), label: format!("{DELETED}{name}"), may_get_copy: false }
     }
 
     pub(crate) fn is_deleted(&self) -> bool {
@@ -57,8 +60,16 @@ pub fn holdings(nodes: &[Node], volumes: &[PersistentVolume]) -> Holdings {
     let mut holdings = Holdings::new();
     let no_labels = BTreeMap::new();
     for object in volumes {
-        let Some((spec, claim)) = object.spec.as_ref().and_then(|spec| Some((spec, spec.claim_ref.as_ref()?))) else { continue };
-        let volume = Volume { name: text(&object.metadata.name).to_owned(), label: format!("{}/{}", text(&claim.namespace), text(&claim.name)) };
+        let (Some(spec), name) = (&object.spec, text(&object.metadata.name)) else { continue };
+        let is_node_disk = object.metadata.annotations.as_ref().is_some_and(|all| all.contains_key(trash::NODE_ANNOTATION));
+        let label = match &spec.claim_ref {
+            Some(claim) => format!("{}/{}", text(&claim.namespace), text(&claim.name)),
+            None if is_node_disk || text(&spec.persistent_volume_reclaim_policy) == "Retain" => format!("unclaimed {name}"),
+            None => continue,
+        };
+        // A new volume has no phase until the binder has seen it.
+        let is_released = object.status.as_ref().is_some_and(|status| ["Released", "Failed"].contains(&text(&status.phase)));
+        let volume = Volume { name: name.to_owned(), label, may_get_copy: is_node_disk && spec.claim_ref.is_some() && !is_released };
         for host in volume_hosts(std::slice::from_ref(object)) {
             add(&mut holdings, &host, volume.clone());
         }
@@ -83,7 +94,7 @@ pub fn holdings(nodes: &[Node], volumes: &[PersistentVolume]) -> Holdings {
             add(&mut holdings, name, Volume::deleted(deleted));
         }
         for (new, _) in node_disk::requests(&node.metadata).into_iter().filter(|(_, request)| request.step == Step::Created) {
-            add(&mut holdings, name, Volume { name: new.to_owned(), label: format!("new {new}") });
+            add(&mut holdings, name, Volume { name: new.to_owned(), label: format!("new {new}"), may_get_copy: true });
         }
     }
     holdings
@@ -201,6 +212,19 @@ mod tests {
         let earlier = node(&json!({node_disk::request_key("pvc-back"): "created", node_disk::request_key("pvc-erased"): "deleted"}));
         let later = node(&json!({trash::LIST_ANNOTATION: "pvc-old,pvc-named"}));
         assert_eq!(labels(&holdings(&[earlier, later], &volumes)["n"]), ["shop/named", "shop/labelled", "new pvc-back", "deleted pvc-old"]);
+    }
+
+    #[test]
+    fn a_retained_volume_counts_in_every_phase() {
+        let held = |policy: &str, has_claim: bool| {
+            let mut volume = volume("db", json!({"local": {"path": "/a"}, "persistentVolumeReclaimPolicy": policy}), "kubernetes.io/hostname", "n");
+            volume.spec.as_mut().unwrap().claim_ref.take_if(|_| !has_claim);
+            holdings(&[], &[volume]).get("n").map(|volumes| labels(volumes).concat())
+        };
+        assert_eq!(
+            [held("Retain", true), held("Retain", false), held("Delete", false)],
+            [Some("shop/db".into()), Some("unclaimed pvc-db".into()), None]
+        );
     }
 
     #[test]

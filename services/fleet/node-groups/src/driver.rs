@@ -134,7 +134,7 @@ impl Work {
         }
     }
 
-    /// Wakes the groups of clusters that were suspended or resumed. `suspended` holds the uids of the suspended ones.
+    /// Wakes the groups of clusters that were suspended, resumed or deleted. `suspended` holds the uids of the suspended and deleted ones.
     fn wake_on_suspension(&self, change: Change<Cluster>, suspended: &mut BTreeSet<String>) {
         let clusters = match change {
             Change::Listed(all) => all,
@@ -145,7 +145,11 @@ impl Work {
             }
         };
         for cluster in clusters {
-            let flipped = if is_suspended(&cluster) { suspended.insert(cluster.uid().to_owned()) } else { suspended.remove(cluster.uid()) };
+            let flipped = if is_suspended(&cluster) || cluster.is_deleting() {
+                suspended.insert(cluster.uid().to_owned())
+            } else {
+                suspended.remove(cluster.uid())
+            };
             if flipped {
                 let prefix = NodeGroup::object_name(cluster.name(), "");
                 let own = self.groups.iter().filter(|(key, _)| *key.namespace == *cluster.namespace() && key.name.starts_with(&prefix));

@@ -19,8 +19,20 @@ pub(crate) enum Consent {
     None,
     /// A recorded request gave up its volumes, or its cluster is deleted.
     Removal,
+    /// Its cluster has expired, which gives up all that no copy covers.
+    Expiry,
     /// The removal, and the retention has expired or the user has discarded the machine.
     Erasure,
+}
+
+/// Whether a machine's volumes have the copy that they must get before it goes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum LastCopy {
+    /// They have it, or no copy can cover them.
+    Settled,
+    Due,
+    /// It is due, and the machine's node is not ready.
+    Unreachable,
 }
 
 /// What is known of a machine.
@@ -29,6 +41,7 @@ pub(crate) struct Facts {
     /// Whether [data](crate::data) is on its disk. `None` if that is unknown.
     pub holds_claims: Option<bool>,
     pub consent: Consent,
+    pub last_copy: LastCopy,
     /// The provider can stop it, and note until when.
     pub can_retain: bool,
 }
@@ -38,6 +51,7 @@ pub(crate) enum Verdict {
     Terminate(Cleared),
     /// Stop it, and keep its disk for some days.
     Retain,
+    AwaitLastCopy,
     Refuse,
 }
 
@@ -50,6 +64,9 @@ pub(crate) fn check(instance: &str, facts: &Facts) -> Verdict {
     match facts.consent {
         _ if !facts.is_ours => Verdict::Refuse,
         Consent::None if may_hold_claims => Verdict::Refuse,
+        Consent::Removal | Consent::Expiry if facts.last_copy == LastCopy::Due => Verdict::AwaitLastCopy,
+        // Its last writes are nowhere else.
+        Consent::Removal if facts.last_copy == LastCopy::Unreachable && !facts.can_retain => Verdict::AwaitLastCopy,
         Consent::Removal if may_hold_claims && facts.can_retain => Verdict::Retain,
         _ => Verdict::Terminate(Cleared(instance.to_owned())),
     }

@@ -10,7 +10,7 @@
 //! what its machines hold, so the gate never clears them.
 
 use crate::controller::{Controller, STRAY_PATIENCE, Strays, SweepError};
-use crate::gate::{self, Consent, EXPIRY_DELAY, Facts, Verdict};
+use crate::gate::{self, Consent, EXPIRY_DELAY, Facts, LastCopy, Verdict};
 use crate::provider::{Found, Mark, Owner, ProviderError};
 
 impl Controller {
@@ -50,7 +50,7 @@ impl Controller {
             return Ok(false);
         }
         let consent = if stray.retained_until.is_some() { Consent::Erasure } else { Consent::None };
-        let facts = Facts { is_ours, holds_claims: None, consent, can_retain: false };
+        let facts = Facts { is_ours, holds_claims: None, consent, last_copy: LastCopy::Settled, can_retain: false };
         if let Verdict::Terminate(cleared) = gate::check(&stray.instance, &facts) {
             tracing::info!(instance = stray.instance, "terminating a machine whose retention has expired");
             return cleared.terminate(&*self.provider).await.map(|()| true);

@@ -8,14 +8,15 @@ use async_trait::async_trait;
 use parking_lot::Mutex;
 use wheelhouse_base::{Clock, Timestamp};
 use wheelhouse_client::{ClientError, TransportError};
+use wheelhouse_kinds::core::persistentvolume::copies::departure::Progress;
 use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::{FINALIZER, NodeGroupKind, NodeGroupStatus};
 use wheelhouse_kinds::kind::TypedKind;
 use wheelhouse_kinds::plan::EventNote;
 use wheelhouse_kinds::view::Key;
 use wheelhouse_meta::Status;
-use wheelhouse_tenant_types::provider_grants::{ALL, Grants};
 use wheelhouse_tenant_types::consent::{self, Request};
+use wheelhouse_tenant_types::provider_grants::{ALL, Grants};
 
 use crate::cluster::{Clusters, Join, TenantCluster};
 use crate::data::{Holdings, Volume};
@@ -147,6 +148,8 @@ pub struct ClusterState {
     pub away: bool,
     /// It was deleted.
     pub gone: bool,
+    /// It was deleted, and serves for last copies.
+    pub closing: bool,
     pub suspended: bool,
     pub has_rotated: bool,
     /// The provider ID and labels of each node that was initialized.
@@ -186,11 +189,15 @@ impl TenantCluster for MemoryCluster {
         self.change(|state| state.has_rotated)
     }
 
+    fn is_closing(&self) -> bool {
+        self.change(|state| state.closing)
+    }
+
     async fn look(&self, _: &str, _: bool) -> ClusterSeen {
         let seen = self.answer(|state| {
             let mut holdings = state.volumes.clone();
             for (node, claims) in &state.claims {
-                let volumes = claims.iter().map(|claim| Volume { name: claim.clone(), label: claim.clone() });
+                let volumes = claims.iter().map(|claim| Volume { name: claim.clone(), label: claim.clone(), may_get_copy: false });
                 holdings.entry(node.clone()).or_default().extend(volumes);
             }
             let (nodes, pods) = (state.nodes.values().cloned().collect(), state.pods.values().cloned().collect());
@@ -208,11 +215,18 @@ impl TenantCluster for MemoryCluster {
         })
     }
 
+    async fn request_last_copy(&self, node: &str) -> Result<(), ClientError> {
+        self.answer(|state| {
+            state.nodes.entry(node.to_owned()).and_modify(|node| node.last_copy = Some(Progress::Requested));
+        })
+    }
+
     async fn uncordon(&self, node: &str, include: bool) -> Result<(), ClientError> {
         self.answer(|state| {
             if let Some(node) = state.nodes.get_mut(node) {
                 node.unschedulable = false;
                 node.drain = None;
+                node.last_copy = None;
                 node.excluded_from_load_balancers &= !include;
             }
         })

@@ -7,6 +7,7 @@ use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use serde::{Deserialize, Serialize};
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::core::node::NEWEST_ANNOTATION;
+use wheelhouse_kinds::core::persistentvolume::copies::departure::{Progress, REQUEST_ANNOTATION};
 use wheelhouse_kinds::core::persistentvolume::trash;
 use wheelhouse_kinds::core::pod::state::{is_ready, phase};
 use wheelhouse_kinds::fleet::NodeGroup;
@@ -130,6 +131,8 @@ pub struct NodeSeen {
     pub has_trash: bool,
     /// The deadline of its agent's upgrade, in seconds since 1970.
     pub upgrading_until: Option<i64>,
+    /// Set once the last copies of its volumes were requested.
+    pub last_copy: Option<Progress>,
 }
 
 /// A node's agent and its cluster, as minors: the 36 of v1.36.
@@ -224,6 +227,8 @@ pub struct Memory {
     pub expired_since: BTreeMap<String, i64>,
     /// Since when the group has had the record of a deletion, without being deleted.
     pub deletion_awaited_since: Option<i64>,
+    /// Since when the request for each node's last copies has had no reply.
+    pub unanswered_since: BTreeMap<String, i64>,
     /// Machines whose termination has failed since the last plan.
     pub failed_terminations: BTreeSet<String>,
     /// When each machine was stopped to get a new token.
@@ -258,6 +263,8 @@ pub enum Outcome {
 pub struct World<'a> {
     pub group: &'a NodeGroup,
     pub cluster: &'a ClusterSeen,
+    /// The cluster is deleted, and serves only until the group's volumes have their last copies.
+    pub is_closing: bool,
     /// Every machine that the provider knows to be the group's, those that are no more included. `None`: the provider did not answer, and nothing
     /// that depends on it is decided.
     pub instances: Option<&'a [Instance]>,
@@ -285,11 +292,11 @@ impl ClusterSeen {
     }
 }
 
-/// The names in the node affinity of volumes that are, or were, claimed. Each driver of local volumes has its own topology key, but all use the
+/// The names in the node affinity of volumes. Each driver of local volumes has its own topology key, but all use the
 /// node's name as the value.
 pub fn volume_hosts(volumes: &[PersistentVolume]) -> BTreeSet<String> {
-    let claimed = volumes.iter().filter_map(|volume| volume.spec.as_ref()).filter(|spec| spec.claim_ref.is_some());
-    let terms = claimed.filter_map(|spec| spec.node_affinity.as_ref()?.required.as_ref()).flat_map(|selector| &selector.node_selector_terms);
+    let specs = volumes.iter().filter_map(|volume| volume.spec.as_ref());
+    let terms = specs.filter_map(|spec| spec.node_affinity.as_ref()?.required.as_ref()).flat_map(|selector| &selector.node_selector_terms);
     let requirements = terms.flat_map(|term| items(&term.match_expressions).iter().chain(items(&term.match_fields)));
     requirements.filter(|requirement| requirement.operator == "In").flat_map(|requirement| items(&requirement.values)).cloned().collect()
 }
@@ -322,6 +329,7 @@ impl NodeSeen {
             heartbeat: condition.and_then(|condition| condition.last_heartbeat_time.as_ref()).map(|time| time.0.as_second()),
             missed_rotation: false,
             upgrading_until: wheelhouse_tenant_types::agent_protocol::AgentNode::of(node).upgrading_until(),
+            last_copy: node.metadata.annotations.as_ref().and_then(|all| all.get(REQUEST_ANNOTATION)?.parse().ok()),
             has_trash: trash::listed(&node.metadata).next().is_some(),
         }
     }

@@ -270,12 +270,12 @@ fn is_quiet(replica: &ControlPlaneReplica) -> bool {
 }
 
 /// A deletion must not wait for such a cluster: it may be the way to free its hosts' memory or disks.
-fn has_lost_quorum(subject: &Subject<'_>) -> bool {
+pub(super) fn has_lost_quorum(subject: &Subject<'_>) -> bool {
     let is_gone = |replica: &ControlPlaneReplica| has_failed(replica) || subject.view.get::<Host>("", replica.spec.host.as_str()).is_none();
     2 * group(subject).filter(|replica| is_gone(replica)).count() > group(subject).count()
 }
 
-fn is_skipped(cluster: &Cluster) -> bool {
+pub(super) fn is_skipped(cluster: &Cluster) -> bool {
     annotations::SKIP_ARCHIVE.get(&cluster.metadata) == Some(true)
 }
 

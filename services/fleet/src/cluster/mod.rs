@@ -19,6 +19,7 @@ mod founding;
 mod health;
 pub mod hold;
 mod issuer;
+pub(crate) mod last_copies;
 mod ledger;
 mod limits;
 mod removal;
@@ -129,6 +130,7 @@ impl Reconciler for ClusterReconciler {
             Trigger { resource: SECRETS, keys: cluster_of_bundle },
             Trigger { resource: CONFIG_MAPS, keys: clusters_if_settings_changed },
             Trigger { resource: crate::names::NODE_GROUPS, keys: addresses::cluster_if_changed },
+            Trigger { resource: crate::names::NODE_GROUPS, keys: last_copies::deleted_cluster },
         ]
     }
 

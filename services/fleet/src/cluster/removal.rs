@@ -14,7 +14,7 @@ use wheelhouse_kinds::fleet::cluster::FINALIZER;
 use wheelhouse_kinds::plan::{DeleteOptions, Operation, Plan};
 use wheelhouse_kinds::view::{Key, ResourceName};
 
-use super::{Subject, archiving, custody, replicas, status};
+use super::{Subject, archiving, custody, last_copies, replicas, status};
 use crate::facts;
 use crate::names::{ROLE_BINDINGS, ROLES, SECRETS, bundle_name};
 
@@ -23,6 +23,10 @@ pub(super) const LOOK_AGAIN: Duration = Duration::from_secs(30);
 
 pub(super) fn take_down(subject: &Subject<'_>) -> Plan {
     let mut plan = Plan::default();
+    if let Some(message) = last_copies::awaited(subject) {
+        let operations = status::announce_deletion(subject, &message).into_iter().collect();
+        return Plan { operations, requeue_at: Some(subject.now.plus(LOOK_AGAIN)), ..plan };
+    }
     let (uploads, awaited) = (archiving::awaits_last_upload(subject), awaited_hosts(subject));
     let announcement = status::announce_deletion(subject, &explain(subject, uploads, &awaited));
     if uploads {

@@ -77,7 +77,8 @@ impl World {
         let effects = self.effects.clone();
         let cx = Context { now: self.now, failure: None, effects: &effects };
         let has_archive = self.has_archive;
-        let settings = Settings { base_domain: "w.internal".into(), endpoint: "https://127.0.0.1:6443".into(), patience: Patience::default(), has_archive };
+        let settings =
+            Settings { base_domain: "w.internal".into(), endpoint: "https://127.0.0.1:6443".into(), patience: Patience::default(), has_archive };
         let reconciler = ClusterReconciler { settings };
         let plan = reconciler.reconcile(&Key::new(KEY.0, KEY.1), &self.view, &cx, &mut self.memory);
         for operation in plan.operations.clone() {
@@ -200,7 +201,10 @@ fn added_pod_ranges_and_a_raised_node_quota_reach_running_replicas() {
     let mut cluster = json!(*world.cluster());
     cluster["spec"]["additionalPodCIDRs"] = json!(["10.1.0.0/16"]);
     world.put(CLUSTERS, cluster);
-    world.put(TENANTS, json!({"apiVersion": wheelhouse_kinds::fleet::API_VERSION, "kind": "Tenant", "metadata": {"name": "t"}, "spec": {"quota": {"nodes": 5000}}}));
+    world.put(
+        TENANTS,
+        json!({"apiVersion": wheelhouse_kinds::fleet::API_VERSION, "kind": "Tenant", "metadata": {"name": "t"}, "spec": {"quota": {"nodes": 5000}}}),
+    );
     world.settle();
     assert!(world.replicas().iter().all(|r| r.spec.additional_pod_cidrs == ["10.1.0.0/16"] && r.spec.limits.max_nodes() == 5000));
 }
@@ -376,5 +380,6 @@ fn suspended_cluster_runs_its_stores_only_while_a_replica_moves() {
 mod every_field;
 mod hold;
 mod hosts;
+mod last_copies;
 mod restores;
 mod upgrades;

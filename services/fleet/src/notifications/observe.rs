@@ -217,7 +217,7 @@ impl Kind {
                 Some(copied) if copied.status == "False" => present("is behind with the copies of its volumes", copied),
                 Some(copied) if copied.status != "True" => Finding::Unknown,
                 Some(_) => Finding::Absent("all volumes have their copies"),
-                None => Finding::Absent("the cluster no longer copies its volumes"),
+                None => Finding::Absent("the cluster has no volumes to copy"),
             },
             Self::NearLimit => {
                 let nearest = [WITHIN_QUOTA, WITHIN_LIMITS].into_iter().filter_map(find).min_by_key(|limit| limit.status == "True");

@@ -2,6 +2,7 @@
 
 use serde_json::json;
 use wheelhouse_base::{Timestamp, rfc3339};
+use wheelhouse_kinds::fleet::annotations::REFRESH_VOLUMES;
 use wheelhouse_kinds::fleet::cluster::settings::table::EXPIRES_AT;
 use wheelhouse_kinds::view::{Key, View};
 use wheelhouse_tenant_types::consent::{self, Request};
@@ -37,7 +38,9 @@ pub(super) fn decide(view: &View, key: &Key, now: Timestamp, due: &mut Option<Du
     let groups = groups_of(view, &cluster).into_iter().map(|group| {
         let mut group = (*group).clone();
         consent::record(&mut group, Request::Expiry);
-        let patch = json!({"metadata": {"uid": group.uid(), "annotations": {consent::RECORD.key: group.annotation(consent::RECORD.key)}}});
+        // A volume of the last seconds needs its last copy too.
+        let annotations = json!({consent::RECORD.key: group.annotation(consent::RECORD.key), REFRESH_VOLUMES.key: "true"});
+        let patch = json!({"metadata": {"uid": group.uid(), "annotations": annotations}});
         (group.name().to_owned(), patch)
     });
     let act = Act { setting: EXPIRES_AT.setting, message: format!("the time to live ended at {}", rfc3339(expires)) };

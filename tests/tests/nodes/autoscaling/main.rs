@@ -2,6 +2,7 @@
 #![cfg(test)]
 
 mod externalgrpc;
+mod last_copy;
 mod recovery;
 
 use std::time::{Duration, Instant};

@@ -30,6 +30,8 @@ impl Round<'_, '_> {
         let machine = &self.machines[at];
         if self.is_discarded(machine) {
             Consent::Erasure
+        } else if self.has_expired() {
+            Consent::Expiry
         } else if (self.is_ending() || machine.is_surplus) && self.is_given_up(machine) {
             Consent::Removal
         } else {
@@ -39,14 +41,18 @@ impl Round<'_, '_> {
 
     /// Whether the group or its cluster is being deleted.
     pub(super) fn is_ending(&self) -> bool {
-        self.deleting() || self.cluster_is_gone()
+        self.deleting() || self.cluster_is_deleted()
+    }
+
+    pub(super) fn has_expired(&self) -> bool {
+        self.record.expiry && self.cluster_is_deleted()
     }
 
     /// Whether the record has the machine, and all volumes that are on it now.
     pub(super) fn is_given_up(&self, machine: &Machine<'_>) -> bool {
         let node = &machine.instance.node;
         let entry = consent::find(&self.record.removals, node);
-        if self.record.expiry && self.cluster_is_gone() {
+        if self.has_expired() {
             return true;
         }
         if self.cluster_is_gone() || (self.deleting() && *self.world.cluster == ClusterSeen::Suspended) {
@@ -55,7 +61,7 @@ impl Round<'_, '_> {
             return consent::find(&self.inventory.holders, node)
                 .map_or(self.record.deletion || !data::was_holder(&self.old.conditions, node), is_covered);
         }
-        (self.deleting() || !self.record.deletion) && self.covers(entry, node)
+        (self.is_ending() || !self.record.deletion) && self.covers(entry, node)
     }
 
     /// False while the volumes are unknown.

@@ -8,7 +8,7 @@ use wheelhouse_kinds::fleet::node_group::reason;
 
 use super::Round;
 use crate::action::Action;
-use crate::gate::Consent;
+use crate::gate::{Consent, LastCopy};
 use crate::world::{BudgetSeen, ClusterSeen, PodSeen};
 
 /// A deleted group without a limit of its own waits this long for its pods: whoever deletes it does not expect it to stay.
@@ -42,8 +42,13 @@ impl<'w> Round<'w, '_> {
         for at in 0..self.machines.len() {
             let machine = &self.machines[at];
             let (Some((_, since)), false) = (machine.going.clone(), machine.ending) else { continue };
-            // An autoscaler or a rolling replacement chose it, and a volume may have been provisioned on it since.
             let instance = machine.instance;
+            // The provider will not wait for a drain.
+            if machine.is_reclaimed() && self.last_copy(machine) == LastCopy::Due {
+                self.await_last_copy(at);
+            }
+            let machine = &self.machines[at];
+            // An autoscaler or a rolling replacement chose it, and a volume may have been provisioned on it since.
             if self.consent(at) == Consent::None && !machine.is_reclaimed() && self.keeps_for_volumes(&instance.node) {
                 continue;
             }
@@ -52,7 +57,8 @@ impl<'w> Round<'w, '_> {
             let limit = self.limit(at, since);
             // A node that was not closed yet when it was looked at may have got another pod since.
             let empty = left.is_empty() && machine.node.is_none_or(|node| node.unschedulable);
-            let expired = limit.is_some_and(|limit| limit <= self.world.now);
+            // A deleted cluster has nothing to keep running.
+            let expired = self.world.is_closing || limit.is_some_and(|limit| limit <= self.world.now);
             if machine.node.is_none() || instance.unlisted || empty || expired {
                 self.machines[at].ending = expired || !self.awaits_deregistration(at);
                 continue;

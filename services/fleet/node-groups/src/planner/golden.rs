@@ -22,6 +22,8 @@ struct Case {
     #[serde(default)]
     deleting: bool,
     #[serde(default)]
+    closing: bool,
+    #[serde(default)]
     annotations: Value,
     cluster: ClusterSeen,
     /// `null` for a provider that does not answer.
@@ -66,6 +68,7 @@ fn run(text: &str) -> String {
     let world = World {
         group: &group,
         cluster: &case.cluster,
+        is_closing: case.closing,
         instances: case.instances.as_deref(),
         places: case.places,
         has_console: case.has_console,

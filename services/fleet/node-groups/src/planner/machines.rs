@@ -104,7 +104,7 @@ impl Round<'_, '_> {
     /// All of them with the group or its cluster; else those that the provider will take soon, and those that never joined.
     pub(super) fn decide_who_goes(&mut self) {
         let now = self.now();
-        let all = if self.deleting() { Some(DELETING) } else { self.cluster_is_gone().then_some("its cluster is gone") };
+        let all = if self.deleting() { Some(DELETING) } else { self.cluster_is_deleted().then_some("its cluster is gone") };
         let removals = scaling::removals(self.world.group);
         for at in 0..self.machines.len() {
             let machine = &self.machines[at];

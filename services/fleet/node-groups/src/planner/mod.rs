@@ -15,6 +15,7 @@ mod agents;
 mod cloud_node;
 mod consent;
 mod drain;
+mod last_copy;
 mod launch;
 mod machines;
 mod rejoin;
@@ -148,6 +149,10 @@ impl<'w, 'm> Round<'w, 'm> {
     /// Whether anything is worth waiting for in the cluster.
     fn cluster_is_gone(&self) -> bool {
         matches!(self.world.cluster, ClusterSeen::Gone)
+    }
+
+    fn cluster_is_deleted(&self) -> bool {
+        self.cluster_is_gone() || self.world.is_closing
     }
 
     fn cluster_is_seen(&self) -> bool {

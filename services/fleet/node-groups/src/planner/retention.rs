@@ -1,9 +1,9 @@
 //! Takes each machine that is ending through the gate, and looks after those that it retains.
 //!
 //! ```text
-//! drained ─▶ gate ─▶ retained: tagged with a deadline, stopped, its Node deleted
-//!                      ├─▶ the group grows: untagged, and started like any stopped machine
-//!                      └─▶ the deadline passes, or the user discards it ─▶ gate ─▶ terminated
+//! drained ─▶ last copy ─▶ gate ─▶ retained: tagged with a deadline, stopped, its Node deleted
+//!                                   ├─▶ the group grows: untagged, and started like any stopped machine
+//!                                   └─▶ the deadline passes, or the user discards it ─▶ gate ─▶ terminated
 //! ```
 //!
 //! A retained machine does not count toward the group's size, and does not hold up its deletion.
@@ -19,7 +19,7 @@ use wheelhouse_tenant_types::group_volumes::{self, HOLDS_VOLUMES, MACHINES_RETAI
 
 use super::Round;
 use crate::action::Action;
-use crate::gate::{self, Consent, EXPIRY_DELAY, Facts, Verdict};
+use crate::gate::{self, Consent, EXPIRY_DELAY, Facts, LastCopy, Verdict};
 use crate::world::{ClusterSeen, Instance};
 
 /// Bounds the inventory's list of terminated machines.
@@ -32,7 +32,7 @@ impl<'w> Round<'w, '_> {
             let (Some((why, _)), true) = (machine.going.clone(), machine.ending) else { continue };
             let instance = machine.instance;
             let consent = self.consent(at);
-            match gate::check(&instance.id, &self.facts(instance, consent)) {
+            match gate::check(&instance.id, &Facts { last_copy: self.last_copy(machine), ..self.facts(instance, consent) }) {
                 // A deleted group leaves it to the sweep, which never erases it. Others wait for it.
                 _ if instance.unlisted && consent == Consent::Removal => {
                     if self.is_ending() {
@@ -47,6 +47,7 @@ impl<'w> Round<'w, '_> {
                     let until = self.now().as_secs() + RETENTION_DAYS * 24 * 3600;
                     self.actions.push(Action::Retain { instance: instance.id.clone(), until: Some(until) });
                 }
+                Verdict::AwaitLastCopy => self.await_last_copy(at),
                 Verdict::Refuse => {
                     self.keeps_for_volumes(&instance.node);
                 }
@@ -62,7 +63,7 @@ impl<'w> Round<'w, '_> {
             cluster => cluster.holds_volumes(&instance.node),
         };
         // A provider lists only the machines that carry the group's uid.
-        Facts { is_ours: true, holds_claims, consent, can_retain: instance.can_retain }
+        Facts { is_ours: true, holds_claims, consent, last_copy: LastCopy::Settled, can_retain: instance.can_retain }
     }
 
     /// Notes the machines that this plan terminates, so that their PersistentVolumes do not make them look lost later.
@@ -96,7 +97,7 @@ impl<'w> Round<'w, '_> {
             // The deadline may be from a stale list, or the user has scaled up to get the machine back.
             let is_wanted = self.serving_count() < self.wanted() && self.world.cluster.holds_volumes(&instance.node) != Some(false);
             let is_expired = !is_wanted && since.is_some_and(|since| now - since >= EXPIRY_DELAY.as_secs().cast_signed());
-            let is_over = is_expired || discards.contains(&retention);
+            let is_over = is_expired || discards.contains(&retention) || self.has_expired();
             if is_over && let Verdict::Terminate(instance) = gate::check(&instance.id, &self.facts(instance, Consent::Erasure)) {
                 self.actions.push(Action::Terminate { instance, why: "its retention is over".to_owned() });
                 continue;

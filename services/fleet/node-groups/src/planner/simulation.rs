@@ -101,6 +101,7 @@ impl Sim {
         let world = World {
             group: &group,
             cluster: &cluster,
+            is_closing: false,
             instances: provider_answers.then_some(visible.as_slice()),
             places: 2,
             has_console: true,

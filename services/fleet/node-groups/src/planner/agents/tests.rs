@@ -75,8 +75,10 @@ impl Site {
                 volumes: Default::default(),
             };
             let (instances, now) = (Some(self.instances.as_slice()), Timestamp::from_secs(self.now));
-            let planned =
-                plan(&World { group: &self.group, cluster: &cluster, instances, places: 1, has_console: false, now }, &mut Memory::default());
+            let planned = plan(
+                &World { group: &self.group, cluster: &cluster, is_closing: false, instances, places: 1, has_console: false, now },
+                &mut Memory::default(),
+            );
             planned.actions.into_iter().for_each(|action| self.carry_out(action));
             self.most_draining = self.most_draining.max(self.nodes.iter().filter(|node| node.unschedulable).count());
             if round % 5 == 0 {

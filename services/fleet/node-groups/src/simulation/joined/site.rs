@@ -146,6 +146,8 @@ impl Site {
                 let nodes = view.records(&ResourceName::of::<Node>(), None).map(|node| Node { metadata: node.meta.clone(), ..Node::default() });
                 let volumes: Vec<PersistentVolume> = view.list(None).map(Arc::unwrap_or_clone).collect();
                 state.volumes = data::holdings(&nodes.collect::<Vec<_>>(), &volumes);
+                // This story is about data that no copy covers. `rows` has the cluster's leader.
+                state.volumes.values_mut().flatten().for_each(|volume| volume.may_get_copy = false);
             }
             state.pods.retain(|name, _| state.nodes.contains_key(name));
             for name in state.nodes.values().filter(|node| node.ready && !node.unschedulable).map(|node| &node.name) {
