@@ -5,18 +5,21 @@ mod found;
 mod minors;
 mod step;
 
+use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use futures::{StreamExt, stream};
 use tokio::time::{Instant, sleep};
 use wheelhouse_archive::Archiver;
 use wheelhouse_base::{Backoff, Moment, Point, Term};
 use wheelhouse_kinds::fleet::cluster::backup::{Restore, RestorePhase, RestoreStatus};
 use wheelhouse_kinds::fleet::cluster::storage_quota;
 use wheelhouse_maintenance::backup::{RecallError, Recalled};
+use wheelhouse_maintenance::volume_copies::Copies;
 use wheelhouse_mvcc::{Fence, RECORD_OVERHEAD, Snapshot, Txn};
 use wheelhouse_objects::frozen::is_frozen;
 use wheelhouse_objects::version::minor_of;
@@ -35,6 +38,9 @@ const RETRY: Backoff = Backoff { first: Duration::from_millis(200), max: Duratio
 /// How long the API stays frozen for a bucket that does not answer.
 const FROZEN_UPLOAD_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// Each check lists the files of a copy in the bucket.
+const CHECKS_AT_ONCE: usize = 8;
+
 /// Loads, archives and restores a cluster for one leadership.
 pub struct Restorer<'a> {
     backup: &'a ReplicaBackup,
@@ -52,6 +58,8 @@ pub struct Run {
     step: Step,
     /// The state to return to, once a step has read it.
     past: Option<Recalled>,
+    /// By name, the copies that claims will wait for and that are not whole, with the cause. After a change of leader, the nodes find that out.
+    broken_copies: BTreeMap<String, String>,
 }
 
 impl<'a> Restorer<'a> {
@@ -74,7 +82,8 @@ impl<'a> Restorer<'a> {
                     // The restore was refused or interrupted before it changed anything.
                     Some(Marker::Archiving) => self.persist("unfreeze the API", None, || self.loader.commit(Txn::default().delete(FROZEN))).await,
                     Some(Marker::Restoring { id, generation, target, before, author }) => {
-                        self.restore(Run { id, generation, author, step: Step::Reread { target, before }, past: None }).await;
+                        let step = Step::Reread { target, before };
+                        self.restore(Run { id, generation, author, step, past: None, broken_copies: BTreeMap::new() }).await;
                     }
                     Some(Marker::Founding { .. }) | None => keys::changed(&*self.replica.store, FROZEN, state.revision()).await,
                 }
@@ -119,7 +128,8 @@ impl<'a> Restorer<'a> {
                     (orders.restore.clone(), orders.generation)
                 };
                 if let Some(Restore { id, at, .. }) = restore.filter(|restore| self.is_new(restore, generation)) {
-                    let run = Run { id, generation, author: self.author().await, step: Step::Read { at }, past: None };
+                    let run =
+                        Run { id, generation, author: self.author().await, step: Step::Read { at }, past: None, broken_copies: BTreeMap::new() };
                     if let Some(run) = Box::pin(self.advance(run, |step| matches!(step, Step::Freeze { .. }))).await {
                         return run;
                     }
@@ -177,7 +187,8 @@ impl<'a> Restorer<'a> {
         };
         match &run.step {
             Step::Read { at } => {
-                let past = self.prepare(*at).await?;
+                let (past, broken_copies) = self.prepare(*at).await?;
+                run.broken_copies = broken_copies;
                 return Ok(Output::Read(run.past.insert(past).point));
             }
             Step::Freeze { .. } => return self.freeze().await,
@@ -194,7 +205,8 @@ impl<'a> Restorer<'a> {
             }
             Step::Replace(_) => {
                 let past = run.past.as_ref().expect("an earlier step has read the state");
-                let InPlace { records, warnings } = self.select(&past.state).await;
+                let InPlace { mut records, warnings } = self.select(&past.state).await;
+                rules::note_broken_copies(&mut records, &run.broken_copies);
                 self.load(&records).await.map_err(RestoreError::Commit)?;
                 return Ok(Output::Replaced(warnings));
             }
@@ -212,14 +224,25 @@ impl<'a> Restorer<'a> {
         !has_failed && done.is_none_or(|done| done.status.id != restore.id && done.generation < generation)
     }
 
-    async fn prepare(&self, at: Moment) -> Result<Recalled, RestoreError> {
+    /// Returns the state of the moment, and the copies that it needs in vain.
+    async fn prepare(&self, at: Moment) -> Result<(Recalled, BTreeMap<String, String>), RestoreError> {
         // Flushed now, so that little is left to upload while the API is frozen.
         self.archiver()?.flush().await.map_err(|error| RestoreError::Recall(for_tenant(error)))?;
         let past = self.recall(at).await.map_err(RestoreError::Recall)?;
         let minor = self.replica.server.minor().map_err(|error| RestoreError::Recall(RecallError::Unreachable(error.to_string())))?;
         self.check_minor(&past.state, minor).await.map_err(RestoreError::Recall)?;
-        self.check_quota(&self.select(&past.state).await.records)?;
-        Ok(past)
+        let records = self.select(&past.state).await.records;
+        self.check_quota(&records)?;
+        let check = |copy| async move { (self.backup.volumes.find(&copy).await, copy) };
+        let mut checks = stream::iter(rules::awaited_copies(&records)).map(check).buffer_unordered(CHECKS_AT_ONCE);
+        let mut broken = BTreeMap::new();
+        while let Some((found, copy)) = checks.next().await {
+            match found {
+                Err(RecallError::Unreachable(cause)) => drop(broken.insert(copy.to_string(), cause)),
+                found => drop(found.map_err(RestoreError::Recall)?),
+            }
+        }
+        Ok((past, broken))
     }
 
     /// Each write of the API compares the marker, so none follows it.
@@ -233,7 +256,8 @@ impl<'a> Restorer<'a> {
     }
 
     async fn select(&self, past: &Snapshot) -> InPlace {
-        let mut selected = self.replica.server.cpu().compute("archive", || rules::in_place(past, &self.state())).await;
+        let mut selected =
+            self.replica.server.cpu().compute("archive", || rules::in_place(past, &self.state(), self.backup.service.clock.now())).await;
         if let (Ok(then), Ok(now)) = (minor_of(past), self.replica.server.minor())
             && then > now
         {

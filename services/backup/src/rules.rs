@@ -4,6 +4,7 @@
 //! credentials as they are. Kubelets then restart nothing without need, and a revoked kubeconfig stays revoked. Each kind says in its strategy what
 //! its objects mean ([`wheelhouse_kinds::backup`]).
 
+mod pods;
 #[cfg(test)]
 mod tests;
 mod volumes;
@@ -13,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use serde_json::Value;
 use wheelhouse_apiserver::security::ledger;
+use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::backup::{self, Backup, Meaning};
 use wheelhouse_kinds::core::secret::account_token;
 use wheelhouse_kinds::fleet::node_group::FIELD_MANAGER;
@@ -21,7 +23,8 @@ use wheelhouse_mvcc::{KeyValue, Snapshot};
 use wheelhouse_objects::resource::ROOT;
 use wheelhouse_objects::stored;
 
-pub use self::volumes::fill_claims;
+pub(crate) use self::pods::drop_those_on;
+pub use self::volumes::{awaited_copies, fill_claims, note_broken_copies};
 use crate::keys;
 
 #[derive(Clone, Debug, PartialEq)]
@@ -47,11 +50,14 @@ pub fn is_untouched(key: &[u8]) -> bool {
 }
 
 /// Applying the records and calling this again gives the same records, so the next leader can continue a half-done restore.
-pub fn in_place(past: &Snapshot, present: &Snapshot) -> InPlace {
+pub fn in_place(past: &Snapshot, present: &Snapshot, now: Timestamp) -> InPlace {
     let mut records = Records::new();
     for entry in copied(past).filter_map(Entry::parse).filter(|entry| entry.meaning.is_rewound()) {
         // What pods used then, others may have now.
-        let record = if entry.is_in_use() { entry.detached() } else { Record::of(entry.record) };
+        let mut record = if entry.is_in_use() { entry.detached() } else { Record::of(entry.record) };
+        if let Some((keep_progress, live)) = entry.rules.keep_progress.zip(present.get(&entry.record.key)) {
+            record.edit(|object| keep_progress(object, &Record::of(live).object()));
+        }
         records.insert(entry.record.key.clone(), record);
     }
     for record in copied(present) {
@@ -65,7 +71,8 @@ pub fn in_place(past: &Snapshot, present: &Snapshot) -> InPlace {
             records.insert(record.key.clone(), Record::of(record));
         }
     }
-    let mut warnings = volumes::reconcile(&mut records, past);
+    let mut warnings = volumes::reconcile(&mut records, past, present);
+    warnings.extend(pods::follow_claims(&mut records, present, now));
     warnings.extend(replace_withdrawn_tokens(&mut records, present));
     InPlace { records, warnings }
 }

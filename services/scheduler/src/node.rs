@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::{Node, Taint, Toleration};
 pub(crate) use wheelhouse_kinds::core::node::reconcile::tolerates;
+use wheelhouse_kinds::core::persistentvolume::copies::filling::Site;
 use wheelhouse_schema::quantity::Quantity;
 
 use crate::plugins::node_declared_features;
@@ -24,6 +25,7 @@ pub struct NodeFacts {
     /// Sizes in bytes of the images it has, by name.
     pub images: HashMap<String, i64>,
     pub features: Vec<String>,
+    pub site: Site,
 }
 
 impl NodeFacts {
@@ -44,6 +46,7 @@ impl NodeFacts {
             allowed_pods: pods.map_or(0, |pods| usize::try_from(pods.value()).unwrap_or(0)),
             images,
             features: node_declared_features::offered_by(node),
+            site: Site::of(node),
         }
     }
 

@@ -16,6 +16,7 @@ use k8s_openapi::api::core::v1::{Node, Pod};
 use serde::Serialize;
 use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
+use wheelhouse_kinds::core::persistentvolume::disk::Disk;
 use wheelhouse_kinds::resource::devicetaintrule::DeviceTaintRule;
 use wheelhouse_kinds::validation::text;
 use wheelhouse_kinds::view::{Key, ObjectChange, Record, ResourceName};
@@ -139,7 +140,14 @@ impl Simulation {
     /// of the node `like`.
     pub fn add_node(&mut self, node: &Node, like: Option<&str>) {
         let name = node.metadata.name.as_deref().unwrap_or_default();
-        self.engine.snapshot.set_node(name, Some(Arc::new(NodeFacts::parse(name, node))));
+        let snapshot = &self.engine.snapshot;
+        let model = like.and_then(|like| snapshot.id(like)).map(|id| snapshot.facts(id).site.clone()).unwrap_or_default();
+        // A new machine has an empty disk, and an agent that reports it.
+        let mut disk = model.disk.unwrap_or(Disk { capacity_bytes: u64::MAX, ..Disk::default() });
+        disk.available_bytes = disk.capacity_bytes;
+        let mut facts = NodeFacts::parse(name, node);
+        (facts.site.disk, facts.site.ephemeral_bytes) = (Some(disk), model.ephemeral_bytes);
+        self.engine.snapshot.set_node(name, Some(Arc::new(facts)));
         self.engine.snapshot.storage.add_template(name, like);
         if let Some(like) = like {
             self.copy_devices(like, name);

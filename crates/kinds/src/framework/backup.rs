@@ -65,6 +65,8 @@ pub struct Backup {
     pub detach: Option<fn(&mut Value)>,
     /// Removes what would keep `kubectl apply` from creating a working copy, above all the uids of other objects.
     pub make_portable: Option<fn(&mut Value)>,
+    /// For a restore in place: gives a past object what the present one has done since, so that no work is done twice.
+    pub keep_progress: Option<fn(past: &mut Value, live: &Value)>,
     restore: &'static Restore,
     import: &'static Import,
 }
@@ -73,7 +75,17 @@ impl Backup {
     pub const OBSERVATION: Self = Self::new(Meaning::Observation, Rank::Configuration);
 
     pub const fn new(meaning: Meaning, rank: Rank) -> Self {
-        Self { meaning, rank, exception: None, in_use: None, detach: None, make_portable: None, restore: &Restore::DEFAULT, import: &Import::DEFAULT }
+        Self {
+            meaning,
+            rank,
+            exception: None,
+            in_use: None,
+            detach: None,
+            make_portable: None,
+            keep_progress: None,
+            restore: &Restore::DEFAULT,
+            import: &Import::DEFAULT,
+        }
     }
 
     pub const fn intent(rank: Rank) -> Self {
@@ -100,6 +112,10 @@ impl Backup {
     #[must_use]
     pub const fn portable_by(self, make_portable: fn(&mut Value)) -> Self {
         Self { make_portable: Some(make_portable), ..self }
+    }
+
+    pub(crate) const fn keeping_progress(self, keep_progress: fn(&mut Value, &Value)) -> Self {
+        Self { keep_progress: Some(keep_progress), ..self }
     }
 
     pub(crate) const fn restored_as(self, restore: &'static Restore) -> Self {

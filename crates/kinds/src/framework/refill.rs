@@ -1,7 +1,7 @@
 //! A kind's part in a restore that gives an object other data than it has: that of a copy, or the data that such a restore has replaced.
 //!
 //! ```text
-//! plan --> one write replaces the object --> stop, for each of its users --> leftover
+//! plan --> note_users --> one write replaces the object --> stop, for each of its users --> leftover
 //! ```
 
 use serde_json::Value;
@@ -18,13 +18,18 @@ pub struct Refiller {
     pub record_of: fn(object: &Value) -> Option<&str>,
     /// `record` is of the same moment as `past`.
     pub has_copy: fn(past: &Value, record: Option<&Value>) -> bool,
+    /// The name of the copy that an object waits for.
+    pub awaited: fn(object: &Value) -> Option<String>,
     pub plan: Plan,
     /// The kind of the objects that use the data, and their field that names the object.
     pub users: (&'static KindInfo, &'static str),
-    /// Whether a user of the object `name` must be deleted. `is_fresh` means that the object was replaced a moment ago.
-    pub stop: fn(user: &Value, name: &str, is_fresh: bool, now: &dyn Present) -> Option<Stop>,
+    /// Records on a new object which users have the data that it replaces, so that a repeat can finish an interrupted restore.
+    pub note_users: fn(object: &mut Value, users: &[Value]),
+    pub has_old_users: fn(live: &Value) -> bool,
+    /// Whether a user of `object` must end. `is_fresh` means that the object was replaced a moment ago.
+    pub stop: fn(user: &Value, object: &Value, is_fresh: bool, now: &dyn Present) -> Option<Stop>,
     /// What becomes of the data that `live` had.
-    pub leftover: fn(live: &Value, now: &dyn Present) -> Option<Leftover>,
+    pub leftover: fn(live: &Value, users: &[Value], now: &dyn Present) -> Option<Leftover>,
 }
 
 /// Decides what happens to the data of `past`.
@@ -53,15 +58,22 @@ pub enum Refill {
     From { copy: String, object: Value },
     /// The present object waits for that copy already, or has its data.
     Begun { copy: String, is_waiting: bool },
-    /// It replaces an object that was filled from a copy, and gets its own data back.
-    Back(&'static str),
+    /// This object replaces the present one without a copy: it gets its own data back, or starts empty.
+    Other { object: Value, note: &'static str },
 }
 
-/// The deletion of a user.
+/// The end of a user.
 pub struct Stop {
-    /// Nothing would confirm a graceful one.
-    pub is_forced: bool,
+    pub ending: Ending,
     pub note: String,
+}
+
+pub enum Ending {
+    Delete,
+    /// Nothing would confirm a graceful deletion.
+    Force,
+    /// No controller would create it again, so this object takes its name in one write.
+    Replace(Value),
 }
 
 /// The data of a replaced object.

@@ -46,6 +46,8 @@ pub struct Restore {
     pub missing_data: Option<FindMissingData>,
     /// Set if that data has copies.
     pub refiller: Option<&'static Refiller>,
+    /// Whether `live` counts as `past`, although it has another uid.
+    pub is_continued: Option<fn(past: &Value, live: &Value) -> bool>,
     pub adapt: Adapt,
     /// Takes fields from the object that was deleted to make room.
     pub inherit: fn(object: &mut Value, replaced: &Value),
@@ -80,6 +82,7 @@ impl Restore {
         mounts: |_, _| false,
         missing_data: None,
         refiller: None,
+        is_continued: None,
         adapt: |_, _, _| Ok(None),
         inherit: |_, _| {},
         reconnect: |_, _| Reconnection::default(),
@@ -161,6 +164,9 @@ pub trait Present {
 
     /// Whether the user allows to delete and create an object whose immutable fields differ.
     fn may_replace(&self) -> bool;
+
+    /// Whether the user accepts objects whose data is gone.
+    fn accepts_loss(&self) -> bool;
 }
 
 /// Gives a field of `map` the value that it has in `live`, or removes it.

@@ -265,7 +265,7 @@ async fn undo_fails_without_the_data_even_if_another_request_deleted_the_claim()
     let of_workload = cluster.printed_undo();
     jane.delete(&claim).await;
     let of_claim = cluster.printed_undo();
-    for (undo, start) in [(&of_workload, "Failed db held back"), (&of_claim, "Failed data its volume"), (&of_claim, "Failed data it was created")] {
+    for (undo, start) in [(&of_workload, "Failed db held back"), (&of_claim, "Failed data its volume"), (&of_claim, "Failed data its old volume")] {
         let report = jane.undo(undo).await.concat();
         assert!(report.starts_with(start) && report.contains("is gone"), "{report}");
     }

@@ -9,6 +9,7 @@ mod held;
 mod minors;
 mod reading;
 mod restore;
+mod restore_copies;
 mod restore_data;
 mod restore_kinds;
 mod token_secrets;
@@ -29,8 +30,10 @@ use wheelhouse_client::Client;
 use wheelhouse_controllers::account_token::{TokenController, TrackingController};
 use wheelhouse_controllers::effects::NoEffects;
 use wheelhouse_controllers::{Controllers, catalog};
+use wheelhouse_kinds::core::persistentvolume::copies::{CopyId, VolumeCopy};
 use wheelhouse_kinds::registry::{Profile, Registry};
 use wheelhouse_maintenance::backup::{BackupStatus, Past, RecallError, Recalled};
+use wheelhouse_maintenance::volume_copies::Copies;
 use wheelhouse_mvcc::{Command, KeyRange, State, Txn};
 use wheelhouse_store::Store;
 
@@ -48,6 +51,8 @@ struct History {
     store: Arc<dyn Store>,
     recalls: Mutex<Vec<Vec<Bytes>>>,
     delay: Mutex<Duration>,
+    /// The copies that are whole, with their claims.
+    copies: Mutex<Vec<(VolumeCopy, String)>>,
 }
 
 #[async_trait]
@@ -68,6 +73,30 @@ impl Past for History {
             state.apply(&Command::Txn { txn: Txn::default().put(record.key.clone(), record.value.clone()), fence: None }, 1);
         }
         Ok(Recalled { point: Point { revision, time: Timestamp::from_secs(7) }, state: state.snapshot(), charge: None })
+    }
+
+    fn copies(&self) -> Option<&dyn Copies> {
+        Some(self)
+    }
+}
+
+#[async_trait]
+impl Copies for History {
+    fn interval(&self) -> Option<Duration> {
+        None
+    }
+
+    async fn find(&self, id: &CopyId) -> Result<(VolumeCopy, String), RecallError> {
+        self.copies
+            .lock()
+            .iter()
+            .find(|(copy, _)| copy.id == *id)
+            .cloned()
+            .ok_or_else(|| RecallError::Unreachable("the copy lacks a file".to_owned()))
+    }
+
+    async fn of_claim(&self, _: &str, _: &str) -> Result<Vec<VolumeCopy>, RecallError> {
+        Ok(Vec::new())
     }
 }
 
@@ -94,7 +123,8 @@ impl Cluster {
     /// `*` runs them all.
     async fn with_controllers(names: &[&str]) -> Self {
         let api = Harness::start().await;
-        let history = Arc::new(History { store: Arc::clone(&api.store), recalls: Mutex::default(), delay: Mutex::default() });
+        let history =
+            Arc::new(History { store: Arc::clone(&api.store), recalls: Mutex::default(), delay: Mutex::default(), copies: Mutex::default() });
         api.server.set_past(history.clone());
         let runs = |name: &str| names == ["*"] || names.contains(&name);
         let mut reconcilers = catalog::all(wheelhouse_schema::Minor::UNRECORDED, "ca");

@@ -79,13 +79,26 @@ async fn erased_data_holds_the_workload_back_and_no_empty_volume_passes_for_it()
     let db = Database::deleted().await;
     db.join_node("").await;
     db.end_pod().await;
-    let preview = db.restore("Create", "Failed").await;
-    assert!(preview.message("db").ends_with("is gone. To start without it, restore only --namespace web --kind statefulsets.apps/db"));
-    let empty = format!("pvc-{}", uid(&db.cluster.get(CLAIM).await.body));
-    assert_ne!(empty, db.volume);
-    assert_eq!(db.cluster.restore(db.at, json!({"kinds": ["statefulsets.apps/db"]})).await.lines(), ["Create StatefulSet/db"]);
-    db.cluster.merge(CLAIM, &json!({"spec": {"volumeName": empty}})).await.expect(200);
-    assert!(db.restore("Unchanged", "Unchanged").await.message("data-db-0").ends_with("so that data is gone"));
+    let preview = db.restore("Failed", "Failed").await;
+    assert!(preview.message("db").ends_with("is gone. To start without it, pass --without-data"));
+    assert_eq!(db.cluster.get(CLAIM).await.body["spec"]["volumeName"], db.volume, "no provisioner gives it an empty volume");
+
+    let accept = async || db.cluster.restore(db.at, json!({"kinds": ["pvc", "sts"], "withoutData": true})).await;
+    assert_eq!(accept().await.lines(), ["Replace PersistentVolumeClaim/data-db-0", "Create StatefulSet/db"]);
+    let empty = db.cluster.get(CLAIM).await.body;
+    assert!(format!("pvc-{}", uid(&empty)) != db.volume && empty["spec"]["volumeName"].is_null());
+    accept().await.assert_all(&["Unchanged"]);
+    assert!(db.restore("Failed", "Unchanged").await.message("data-db-0").contains("so that data is gone"));
+}
+
+#[tokio::test]
+async fn data_on_a_node_that_has_stopped_reporting_is_no_success() {
+    let db = Database::deleted().await;
+    db.join_node(&db.volume).await;
+    db.end_pod().await;
+    let silent = json!({"status": {"conditions": [{"type": "Ready", "status": "Unknown"}]}});
+    db.cluster.merge(&format!("{NODES}/a/status"), &silent).await.expect(200);
+    assert_eq!(db.restore("Failed", "Create").await.message("data-db-0"), "its data is unknown until node a reports again");
 }
 
 #[tokio::test]

@@ -135,7 +135,8 @@ impl Restorer<'_> {
         }
         let of_groups = self.replica.server.cpu().compute("archive", || rules::nodes_of_groups(&wanted)).await;
         if !of_groups.is_empty() && self.own_annotation(UNDELETED).await == Some(origin.id()) {
-            // Their machines ended with the cluster. The garbage collectors remove their pods and Leases.
+            // Their machines ended with the cluster. The garbage collector removes their Leases.
+            self.replica.server.cpu().compute("archive", || rules::drop_those_on(&mut wanted, &of_groups)).await;
             wanted.retain(|key, _| !of_groups.contains(key));
         }
         let minor = self.choose_minor(origin, point, &state, &mut wanted).await?;

@@ -5,15 +5,17 @@
 //! claim deleted, volume Released, policy Delete -> "delete" on the Node -> "deleted" -> PersistentVolume removed
 //! claim restored, volume in the node's trash -> "create" -> "created" -> PersistentVolume
 //! claim names a copy, scheduler selects a node -> "restore" -> "created" -> PersistentVolume
+//! the selected node cannot take the claim -> the selection is removed -> the scheduler selects another
 //! ```
 //!
 //! A missing PersistentVolume never deletes data: only a Released one does. Each volume has its own key, so one that fails delays no other.
 
 use std::collections::BTreeSet;
 
-use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim};
+use k8s_openapi::api::core::v1::{Node, PersistentVolume, PersistentVolumeClaim};
 use k8s_openapi::api::storage::v1::StorageClass;
 use serde_json::json;
+use wheelhouse_kinds::core::persistentvolume::copies::filling::{Refusal, Site, copied_by, names_copy, needed_bytes};
 use wheelhouse_kinds::core::persistentvolume::copies::protocol::{self, RESTORE};
 use wheelhouse_kinds::core::persistentvolume::matching::class_of;
 use wheelhouse_kinds::core::persistentvolume::node_disk::{self, PROVISIONER, Request, Step};
@@ -119,7 +121,7 @@ impl Planner<'_> {
         }
         let class = self.view.get::<StorageClass>("", class_of(&claim)).filter(|class| class.provisioner == PROVISIONER);
         // A restored claim gets its files even if its class is gone.
-        let class = if is_restored { class.unwrap_or_default() } else { class? };
+        let class = if is_restored || names_copy(&claim) { class.unwrap_or_default() } else { class? };
         let warning = |message: String| EventNote::about::<PersistentVolumeClaim>(&claim.metadata, EventType::Warning, "ProvisioningFailed", message);
         if let Some(feature) = volume::unsupported(&claim, &class).filter(|_| !is_restored) {
             self.plan.events.push(warning(format!("{PROVISIONER} does not support {feature}")));
@@ -127,17 +129,23 @@ impl Planner<'_> {
         }
         let Some(node) = self.node else {
             if !self.key.namespace.is_empty() {
-                // Removing the annotation makes the scheduler select another node.
-                let reset = json!({"metadata": {"annotations": {SELECTED_NODE: null}}});
-                self.plan.operations.push(Operation::patch::<PersistentVolumeClaim>(&claim.metadata, reset));
+                self.select_again(&claim);
             }
             return None;
         };
+        if !is_restored
+            && self.step() != Some(Step::Created)
+            && let Some(cause) = self.obstacle(&claim, node)
+        {
+            self.plan.events.push(warning(format!("node {} {cause}", node.key.name)));
+            self.select_again(&claim);
+            return None;
+        }
         let refusal = cx.failure.filter(|failure| failure.resource == VOLUMES).map(|failure| failure.message.as_str());
         if let Some(error) = self.request.and_then(|request| request.error).or(refusal) {
             self.plan.events.push(warning(format!("failed to create the volume on node {}: {error}", node.key.name)));
         }
-        if self.step() != Some(Step::Created) && !is_restored && volume::is_filled_from_copy(&claim) {
+        if self.step() != Some(Step::Created) && !is_restored && names_copy(&claim) {
             self.ask_restore(&claim, &node.key.name);
             return None;
         }
@@ -150,6 +158,28 @@ impl Planner<'_> {
             self.plan.events.push(EventNote::about::<PersistentVolumeClaim>(&claim.metadata, EventType::Normal, "ProvisioningSucceeded", message));
         }
         Some(Step::Created)
+    }
+
+    /// Removing the annotation makes the scheduler select another node.
+    fn select_again(&mut self, claim: &PersistentVolumeClaim) {
+        let reset = json!({"metadata": {"annotations": {SELECTED_NODE: null}}});
+        self.plan.operations.push(Operation::patch::<PersistentVolumeClaim>(&claim.metadata, reset));
+    }
+
+    /// Why the selected node cannot take the claim. The scheduler applies the same rules, so it does not select that node again.
+    fn obstacle(&self, claim: &PersistentVolumeClaim, node: &Record) -> Option<String> {
+        let site = Site::of(&*node.typed::<Node>()?);
+        if !names_copy(claim) {
+            return site.is_exceeded_by(claim).then(|| "has no disk as large as the claim".to_owned());
+        }
+        let has_copied = |node: &Record| self.view.records(&VOLUMES, None).any(|volume| copied_by(&volume.meta) == Some(&*node.key.name));
+        // A download that is under way has taken some of the room itself.
+        let needed = if self.restore == Some(None) { 0 } else { needed_bytes(&claim.metadata) };
+        let refusal = site.refusal(needed, site.disk.is_none() && has_copied(node))?;
+        // A restore may have selected it for a copy whose volume is gone by now. It stays until it fails, and another node can take over.
+        let is_able = |other: &Record| other.typed::<Node>().is_some_and(|typed| Site::of(&typed).refusal(needed, has_copied(other)).is_none());
+        let gives_way = || self.restore.flatten().is_some() && self.view.records(&NODES, None).any(|other| is_able(other));
+        (refusal != Refusal::Unproven || gives_way()).then(|| refusal.to_string())
     }
 
     fn ask_restore(&mut self, claim: &PersistentVolumeClaim, node: &str) {

@@ -114,6 +114,56 @@ fn claim_that_names_a_copy_never_gets_an_empty_volume() {
     assert_eq!(provision("a", &[class(), node("a", Some("restore"))]), [request("a", None)], "the claim is gone");
 }
 
+fn filled() -> Value {
+    let source = json!({"apiGroup": "storage.wheelhouse.dev", "kind": "VolumeCopy", "name": "system.pvc-old.1.2"});
+    with(claim(), json!({"metadata": {"annotations": {"storage.wheelhouse.dev/copy-bytes": "100"}}, "spec": {"dataSourceRef": source}}))
+}
+
+fn with_disk(node: Value, disk: Value) -> Value {
+    with(node, json!({"metadata": {"annotations": {"storage.wheelhouse.dev/disk": disk.to_string()}}}))
+}
+
+fn is_given_back(objects: &[Value]) -> bool {
+    provision("a", objects).first().is_some_and(|patch| patch["metadata"]["annotations"] == json!({"volume.kubernetes.io/selected-node": null}))
+}
+
+#[test]
+fn copy_is_restored_without_its_class_and_keeps_the_policy_retain() {
+    assert_eq!(provision("a", &[filled(), node("a", None)]), [request("a", Some("restore"))]);
+    let retained = with(filled(), json!({"metadata": {"annotations": {"storage.wheelhouse.dev/reclaim-policy": "Retain"}}}));
+    for (claim, policy) in [(filled(), "Delete"), (retained, "Retain")] {
+        assert_eq!(provision("a", &[class(), claim, node("a", Some("created"))])[0]["spec"]["persistentVolumeReclaimPolicy"], policy);
+    }
+}
+
+#[test]
+fn node_that_cannot_restore_a_copy_gives_the_claim_back() {
+    let roomy = |name, step| with_disk(node(name, step), json!({"availableBytes": 100}));
+    let small = |step| with_disk(node("a", step), json!({"availableBytes": 99}));
+    let silent = json!({"status": {"conditions": [{"type": "Ready", "status": "Unknown"}]}});
+    for (node, expected) in [
+        (roomy("a", None), false),
+        (small(None), true),
+        (small(Some("restore")), false),
+        (small(Some("restore: no room")), true),
+        (with_disk(node("a", None), json!({"availableBytes": 100, "unable": "no restic"})), true),
+        (with(roomy("a", Some("restore")), json!({"spec": {"unschedulable": true}})), true),
+        (with(roomy("a", Some("restore")), silent), true),
+        (node("a", Some("restore: no restic")), false),
+    ] {
+        assert_eq!(is_given_back(&[class(), filled(), node.clone()]), expected, "{node}");
+    }
+    assert!(is_given_back(&[class(), filled(), node("a", Some("restore: no restic")), roomy("b", None)]));
+}
+
+#[test]
+fn claim_that_exceeds_every_disk_of_its_node_gets_no_volume() {
+    let node = |ephemeral: &str| {
+        with(with_disk(node("a", None), json!({"capacityBytes": 1000})), json!({"status": {"capacity": {"ephemeral-storage": ephemeral}}}))
+    };
+    assert_eq!(["1023Mi", "1Gi"].map(|ephemeral| is_given_back(&[class(), claim(), node(ephemeral)])), [true, false]);
+}
+
 #[test]
 fn replies_of_another_node_affect_neither_claim_nor_volume() {
     assert_eq!(provision("b", &[class(), claim(), node("b", Some("created"))]), [request("b", Some("discard"))]);

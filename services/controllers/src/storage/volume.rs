@@ -3,7 +3,8 @@
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use k8s_openapi::api::storage::v1::StorageClass;
 use serde_json::{Value, json};
-use wheelhouse_kinds::core::persistentvolume::copies::{SOURCE_GROUP, SOURCE_KIND};
+use wheelhouse_kinds::core::persistentvolume::copies::departure::POLICY_ANNOTATION;
+use wheelhouse_kinds::core::persistentvolume::copies::filling::names_copy;
 use wheelhouse_kinds::core::persistentvolume::matching::class_of;
 use wheelhouse_kinds::core::persistentvolume::node_disk::{DIRECTORY_ANNOTATION, PROVISIONER, volume_name};
 use wheelhouse_kinds::core::persistentvolume::trash::{KEEP_ANNOTATION, NODE_ANNOTATION};
@@ -23,22 +24,19 @@ pub(super) fn unsupported(claim: &PersistentVolumeClaim, class: &StorageClass) -
     let spec = claim.spec.as_ref()?;
     let is_shared = spec.access_modes.iter().flatten().any(|mode| mode.ends_with("Many"));
     let has_known_parameters = class.parameters.iter().flatten().all(|(name, value)| name == KEEP_PARAMETER && value.parse::<bool>().is_ok());
+    // A claim gets the files of its copy whatever has become of its class.
+    let is_new = !names_copy(claim);
     let features = [
-        (text(&class.volume_binding_mode) != "WaitForFirstConsumer", "volumeBindingMode Immediate; use WaitForFirstConsumer"),
-        (!has_known_parameters, r#"StorageClass parameters other than keepDeleted: "true" or "false""#),
-        (class.mount_options.as_ref().is_some_and(|all| !all.is_empty()), "mountOptions"),
+        (is_new && text(&class.volume_binding_mode) != "WaitForFirstConsumer", "volumeBindingMode Immediate; use WaitForFirstConsumer"),
+        (is_new && !has_known_parameters, r#"StorageClass parameters other than keepDeleted: "true" or "false""#),
+        (is_new && class.mount_options.as_ref().is_some_and(|all| !all.is_empty()), "mountOptions"),
         (is_shared, "access from several nodes; use ReadWriteOnce or ReadWriteOncePod"),
         (text(&spec.volume_mode) == "Block", "volumeMode Block"),
-        ((spec.data_source.is_some() || spec.data_source_ref.is_some()) && !is_filled_from_copy(claim), "a dataSource"),
+        (is_new && (spec.data_source.is_some() || spec.data_source_ref.is_some()), "a dataSource"),
         (spec.selector.is_some(), "a selector"),
         (!text(&spec.volume_attributes_class_name).is_empty(), "a volumeAttributesClassName"),
     ];
     features.into_iter().find_map(|(is_used, feature)| is_used.then_some(feature))
-}
-
-pub(super) fn is_filled_from_copy(claim: &PersistentVolumeClaim) -> bool {
-    let source = claim.spec.as_ref().and_then(|spec| spec.data_source_ref.as_ref());
-    source.is_some_and(|source| text(&source.api_group) == SOURCE_GROUP && source.kind == SOURCE_KIND)
 }
 
 /// A volume that is pre-bound to the claim. `None` until the node has published its directory.
@@ -58,12 +56,13 @@ pub(super) fn manifest(claim: &PersistentVolumeClaim, class: &StorageClass, node
     if is_ephemeral || class.parameters.iter().flatten().any(|(name, value)| name == KEEP_PARAMETER && value == "false") {
         annotations[KEEP_ANNOTATION] = "false".into();
     }
+    let policy = annotation(&claim.metadata, POLICY_ANNOTATION).filter(|policy| *policy == "Retain").or(class.reclaim_policy.as_deref());
     Some(json!({
         "apiVersion": "v1", "kind": "PersistentVolume",
         "metadata": {"name": name, "finalizers": [FINALIZER], "annotations": annotations},
         "spec": {
             "capacity": {"storage": size}, "accessModes": spec.access_modes, "volumeMode": "Filesystem",
-            "storageClassName": class_of(claim), "persistentVolumeReclaimPolicy": class.reclaim_policy.as_deref().unwrap_or("Delete"),
+            "storageClassName": class_of(claim), "persistentVolumeReclaimPolicy": policy.unwrap_or("Delete"),
             "local": {"path": format!("{directory}/{name}")}, "nodeAffinity": {"required": {"nodeSelectorTerms": [term]}},
             "claimRef": {
                 "apiVersion": "v1", "kind": "PersistentVolumeClaim",

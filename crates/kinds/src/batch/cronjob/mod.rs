@@ -31,7 +31,7 @@ impl TypedKind for CronJobKind {
     const STRATEGY: Strategy = Strategy {
         metadata_on_status: StatusMetadataCheck::Nothing,
         warnings: Some(warnings::workload::cron_job),
-        backup: Some(Backup::intent(Rank::Workload).restored_as(&RESTORE)),
+        backup: Some(Backup::intent(Rank::Workload).keeping_progress(keep_schedule).restored_as(&RESTORE)),
         ..Strategy::DEFAULT
     };
 
@@ -71,6 +71,15 @@ const RESTORE: Restore = Restore { needs_controller: true, keeps_status: true, a
 
 fn mounts(cron_job: &serde_json::Value, claim: &str) -> bool {
     template_mounts(&cron_job["spec"]["jobTemplate"], claim)
+}
+
+/// The last run since the restored moment must not count as missed.
+fn keep_schedule(cron_job: &mut Value, live: &Value) {
+    for field in ["lastScheduleTime", "lastSuccessfulTime"] {
+        if live["status"][field].as_str() > cron_job["status"][field].as_str() {
+            cron_job["status"][field] = live["status"][field].clone();
+        }
+    }
 }
 
 /// Counts from the new creation time, so that no run since the restored moment counts as missed.

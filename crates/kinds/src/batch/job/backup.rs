@@ -6,8 +6,12 @@ use crate::framework::backup::{Backup, Rank, generated_if_controlled, remove};
 use crate::framework::import::Import;
 use crate::framework::restore::{Restore, has_condition, keep, template_mounts};
 
-pub const RULES: Backup =
-    Backup::intent(Rank::Workload).except(generated_if_controlled).portable_by(remove_generated_selector).restored_as(&RESTORE).imported_as(&IMPORT);
+pub const RULES: Backup = Backup::intent(Rank::Workload)
+    .except(generated_if_controlled)
+    .portable_by(remove_generated_selector)
+    .keeping_progress(keep_progress)
+    .restored_as(&RESTORE)
+    .imported_as(&IMPORT);
 
 /// The status says that the Job has run.
 const RESTORE: Restore = Restore { keeps_status: true, inherit: keep_finished, mounts, ..Restore::WORKLOAD };
@@ -37,6 +41,15 @@ fn is_finished(job: &Value) -> bool {
 fn keep_finished(job: &mut Value, replaced: &Value) {
     if is_finished(replaced) && !is_finished(job) {
         keep(job, replaced, "status");
+    }
+}
+
+/// The status counts the pods that have ended, and the restore leaves pods as they are.
+fn keep_progress(job: &mut Value, live: &Value) {
+    if job["metadata"]["uid"] == live["metadata"]["uid"] {
+        keep(job, live, "status");
+    } else {
+        keep_finished(job, live);
     }
 }
 

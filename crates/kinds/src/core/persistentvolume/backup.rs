@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::copies;
+use super::copies::departure::LEAVING_ANNOTATION;
 use crate::core::persistentvolumeclaim::PersistentVolumeClaimKind;
 use crate::core::persistentvolumeclaim::backup::BINDING;
 use crate::framework::backup::{Backup, Meaning, Rank, remove};
@@ -17,7 +18,7 @@ const RESTORE: Restore = Restore { adapt: protect, ..Restore::IRREPLACEABLE };
 /// With the old claim's uid, the copy would be Released at once. With the policy `Delete`, two clusters would own one disk.
 fn reserve_by_name(volume: &mut Value) {
     remove(volume, "/spec/claimRef", &["uid", "resourceVersion"]);
-    remove(volume, "/metadata/annotations", &["pv.kubernetes.io/bound-by-controller", copies::STATE_ANNOTATION]);
+    remove(volume, "/metadata/annotations", &["pv.kubernetes.io/bound-by-controller", copies::STATE_ANNOTATION, LEAVING_ANNOTATION]);
     if let Some(policy) = volume.pointer_mut("/spec/persistentVolumeReclaimPolicy") {
         *policy = "Retain".into();
     }
@@ -25,6 +26,7 @@ fn reserve_by_name(volume: &mut Value) {
 
 /// Keeps a restored volume from being released or deleted.
 fn protect(volume: &mut Value, live: Option<&Value>, now: &dyn Present) -> ApiResult<Option<String>> {
+    keep_annotations(volume, live.unwrap_or(&Value::Null), &[LEAVING_ANNOTATION]);
     if let Some(live) = live {
         keep_annotations(volume, live, &BINDING);
         keep_annotations(volume, live, &[copies::STATE_ANNOTATION]);

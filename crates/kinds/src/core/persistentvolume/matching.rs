@@ -3,9 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use k8s_openapi::api::core::v1::{ObjectReference, PersistentVolume, PersistentVolumeClaim};
+use k8s_openapi::api::core::v1::{ObjectReference, PersistentVolume, PersistentVolumeClaim, TopologySelectorTerm};
+use k8s_openapi::api::storage::v1::StorageClass;
 use wheelhouse_meta::Quantity;
 
+use super::copies::filling::names_copy;
+use super::node_disk::volume_name;
 use crate::core::node::affinity::NodeTerm;
 use crate::owned;
 use crate::validation::{items, text};
@@ -79,7 +82,9 @@ pub fn best<'a>(
 ) -> Option<&'a PersistentVolume> {
     let selector = claim.spec.as_ref().and_then(|spec| spec.selector.as_ref()).map(|selector| owned::selector(Some(selector)));
     let mut smallest: Option<(&PersistentVolume, Quantity)> = None;
-    for volume in volumes {
+    // Any other volume lacks the files of the claim's copy.
+    let filled = names_copy(claim).then(|| volume_name(text(&claim.metadata.uid)));
+    for volume in volumes.into_iter().filter(|volume| filled.is_none() || volume.metadata.name == filled) {
         let Some(spec) = &volume.spec else { continue };
         let Some(size) = size(volume) else { continue };
         let reserved = spec.claim_ref.as_ref();
@@ -113,6 +118,16 @@ pub fn best<'a>(
 pub fn is_reachable(volume: &PersistentVolume, node: OnNode<'_>) -> bool {
     let required = volume.spec.as_ref().and_then(|spec| spec.node_affinity.as_ref()?.required.as_ref());
     required.is_none_or(|required| required.node_selector_terms.iter().any(|term| NodeTerm::parse(term).matches(node.name, node.labels)))
+}
+
+/// Whether the class's `allowedTopologies` admit a node with these labels.
+pub fn allows(class: &StorageClass, labels: &BTreeMap<String, String>) -> bool {
+    let holds = |term: &TopologySelectorTerm| {
+        let expressions = items(&term.match_label_expressions);
+        !expressions.is_empty() && expressions.iter().all(|wanted| labels.get(&wanted.key).is_some_and(|value| wanted.values.contains(value)))
+    };
+    let terms = items(&class.allowed_topologies);
+    terms.is_empty() || terms.iter().any(holds)
 }
 
 fn size(volume: &PersistentVolume) -> Option<Quantity> {

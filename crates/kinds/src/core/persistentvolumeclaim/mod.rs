@@ -7,6 +7,7 @@ mod changes;
 mod columns;
 mod data;
 mod data_source;
+pub mod mark;
 pub mod reconcile;
 mod refill;
 mod restore;

@@ -4,21 +4,28 @@ use serde_json::Value;
 use wheelhouse_meta::object::Object;
 
 use super::PersistentVolumeClaimKind;
-use super::backup::{BINDING, Fate, fate, forget_binding, unbind, volume_name};
+use super::backup::{Fate, detach, fate, forget_binding, hold, is_continued, keep_storage_annotations, volume_name};
 use super::data::{Data, SELECTED_NODE, VOLUMES, locate, unreachable_node};
+use super::mark::Mark;
 use crate::core::persistentvolume::copies::CopyId;
 use crate::core::persistentvolume::node_disk;
 use crate::framework::backup::remove;
 use crate::framework::cluster_state::ApiResult;
-use crate::framework::restore::{MissingData, Present, Reconnection, Restore, keep, keep_annotations};
+use crate::framework::restore::{MissingData, Present, Reconnection, Restore, keep};
 use crate::kind::{KindInfo, TypedKind};
 
-pub(super) const RULES: Restore =
-    Restore { adapt: keep_binding, reconnect, missing_data: Some(missing_data), refiller: Some(&super::refill::HOOKS), ..Restore::IRREPLACEABLE };
+pub(super) const RULES: Restore = Restore {
+    adapt: keep_binding,
+    reconnect,
+    missing_data: Some(missing_data),
+    refiller: Some(&super::refill::HOOKS),
+    is_continued: Some(is_continued),
+    ..Restore::IRREPLACEABLE
+};
 
 const CLAIMS: &KindInfo = &PersistentVolumeClaimKind::INFO;
 
-/// Lets a new claim find its volume or wait for it, or else unbinds it.
+/// Lets a new claim find its volume or wait for it. It is unbound only if the user accepts an empty one.
 fn reconnect(claim: &mut Value, now: &dyn Present) -> Reconnection {
     let noted = |note: Option<String>| Reconnection { note, update: None };
     let Some(name) = volume_name(claim).map(str::to_owned) else { return noted(no_volume(claim, now)) };
@@ -26,10 +33,14 @@ fn reconnect(claim: &mut Value, now: &dyn Present) -> Reconnection {
     let volume = now.get(VOLUMES, "", &name);
     let fate = fate(claim, volume.as_ref());
     if data == Data::Gone {
-        unbind(claim);
-        // Provisioners name a volume after this uid, and an empty one must not pass for the old one.
-        remove(claim, "/metadata", &["uid"]);
-        return noted(fate.warning(&name, volume.as_ref()));
+        let consequence = if now.accepts_loss() {
+            start_over(claim);
+            "it starts empty"
+        } else {
+            hold(claim);
+            "it stays Pending unless you pass --without-data"
+        };
+        return noted(fate.warning(&name, volume.as_ref()).map(|warning| format!("{warning}; {consequence}")));
     }
     let note = describe(claim, &name, &data, now);
     if let Data::InTrash(node) | Data::OnMissingNode(node) = data {
@@ -45,6 +56,13 @@ fn reconnect(claim: &mut Value, now: &dyn Present) -> Reconnection {
     Reconnection { note, update }
 }
 
+/// Makes a past claim a new one, without a volume.
+pub(super) fn start_over(claim: &mut Value) {
+    detach(claim);
+    // Provisioners name a volume after this uid, and another one must not pass for the old one.
+    remove(claim, "/metadata", &["uid"]);
+}
+
 /// A preview's note for a claim that was unbound.
 fn no_volume(claim: &Value, now: &dyn Present) -> Option<String> {
     (now.is_dry_run() && CopyId::source_of(claim).is_none()).then(|| "it had no volume, and so no data".to_owned())
@@ -53,10 +71,15 @@ fn no_volume(claim: &Value, now: &dyn Present) -> Option<String> {
 fn missing_data(past: &Value, now: &dyn Present) -> Option<MissingData> {
     let old = volume_name(past)?;
     let live = now.get(CLAIMS, past.namespace(), past.name()).filter(|live| !live.is_being_deleted());
+    if live.as_ref().is_some_and(|live| is_continued(past, live)) {
+        return None;
+    }
     let is_attached = live.is_some_and(|live| volume_name(&live) == Some(old)) || now.is_assumed(CLAIMS, past.namespace(), past.name());
-    match locate(past, old, now) {
-        Data::Gone => Some(MissingData::Gone),
+    let data = locate(past, old, now);
+    match data {
+        Data::Gone => (!now.accepts_loss()).then_some(MissingData::Gone),
         _ if !is_attached => Some(MissingData::Detached),
+        _ if unreachable_node(old, &data, now).is_some() => Some(MissingData::Unknown),
         Data::OnMissingNode(_) | Data::WithoutNode | Data::Reclaimed => Some(MissingData::Unknown),
         Data::InTrash(_) if !returns_by_itself(past, old, now) => Some(MissingData::Unknown),
         Data::InTrash(_) | Data::OnVolume | Data::Assumed => None,
@@ -65,9 +88,15 @@ fn missing_data(past: &Value, now: &dyn Present) -> Option<MissingData> {
 
 /// A claim that exists stays with its volume, and cannot shrink.
 fn keep_binding(claim: &mut Value, live: Option<&Value>, now: &dyn Present) -> ApiResult<Option<String>> {
-    let Some(live) = live else { return Ok(None) };
+    // This restore judges the data by itself.
+    let forget_verdict = |mark: &mut Mark| (mark.lost_volume, mark.broken_copy) = (None, None);
+    let Some(live) = live else {
+        Mark::edit(claim, forget_verdict);
+        return Ok(None);
+    };
     let note = describe_binding(claim, live, now);
-    keep_annotations(claim, live, &BINDING);
+    keep_storage_annotations(claim, live);
+    Mark::edit(claim, forget_verdict);
     keep(&mut claim["spec"], &live["spec"], "volumeName");
     keep(&mut claim["spec"], &live["spec"], "resources");
     if CopyId::source_of(claim).or(CopyId::source_of(live)).is_some() {
@@ -82,10 +111,13 @@ fn keep_binding(claim: &mut Value, live: Option<&Value>, now: &dyn Present) -> A
 
 /// Says where the old data of an existing claim is.
 fn describe_binding(past: &Value, live: &Value, now: &dyn Present) -> Option<String> {
+    if is_continued(past, live) {
+        return now.is_dry_run().then(|| "its data has moved with a last copy, and stays as it is".to_owned());
+    }
     let Some(old) = volume_name(past) else { return no_volume(past, now) };
     let data = locate(past, old, now);
     if data == Data::Gone {
-        let advice = if volume_name(live) == Some(old) { "; delete the claim to start with an empty one" } else { "" };
+        let advice = if now.accepts_loss() { "" } else { "; pass --without-data to accept that" };
         return Some(format!("its old volume {old:?} no longer exists or has another claim, so that data is gone{advice}"));
     }
     if volume_name(live) == Some(old) {

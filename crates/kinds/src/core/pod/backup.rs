@@ -1,9 +1,15 @@
 //! Pods in a backup: they stand for running processes, so a restore in place leaves them alone.
 
 use serde_json::Value;
+use wheelhouse_meta::object::Object;
 
 use super::annotations::MIRROR;
 use crate::core::node::NodeKind;
+use crate::core::persistentvolume::PersistentVolumeKind;
+use crate::core::persistentvolume::trash::NODE_ANNOTATION;
+use crate::core::persistentvolumeclaim::PersistentVolumeClaimKind;
+use crate::core::persistentvolumeclaim::backup::volume_name;
+use crate::core::persistentvolumeclaim::mark::Mark;
 use crate::core::serviceaccount::ServiceAccountKind;
 use crate::framework::backup::{Backup, Meaning, Rank, observed_if_controlled, remove};
 use crate::framework::cluster_state::ApiResult;
@@ -20,7 +26,7 @@ pub(super) const RULES: Backup = Backup::new(Meaning::External, Rank::Workload)
     .imported_as(&IMPORT);
 
 const RESTORE: Restore = Restore {
-    has_ended: Some(|pod| matches!(pod["status"]["phase"].as_str(), Some("Succeeded" | "Failed"))),
+    has_ended: Some(has_ended),
     prerequisites: &[
         (&ServiceAccountKind::INFO, "serviceAccountName"),
         (&PriorityClassKind::INFO, "priorityClassName"),
@@ -32,6 +38,30 @@ const RESTORE: Restore = Restore {
 };
 
 const IMPORT: Import = Import { skip: of_control_plane, as_created, ..Import::DEFAULT };
+
+fn has_ended(pod: &Value) -> bool {
+    matches!(pod["status"]["phase"].as_str(), Some("Succeeded" | "Failed"))
+}
+
+/// Whether a pod has a node and has not ended, so that it may have mounted its volumes.
+pub fn is_on_node(pod: &Value) -> bool {
+    pod["spec"]["nodeName"].is_string() && !has_ended(pod)
+}
+
+/// The names of the claims among the volumes of a pod or of a template.
+pub fn claim_names(pod: &Value) -> impl Iterator<Item = &str> {
+    pod["spec"]["volumes"].as_array().into_iter().flatten().filter_map(|volume| volume["persistentVolumeClaim"]["claimName"].as_str())
+}
+
+/// Makes a pod a new one of the same name, which waits for the scheduler. It has no uid yet.
+pub fn unschedule(pod: &mut Value) {
+    remove(pod, "/metadata", &["uid", "resourceVersion"]);
+    remove(pod, "/spec", &["nodeName", "ephemeralContainers"]);
+    pod["status"]["phase"] = "Pending".into();
+    if let Some(status) = pod["status"].as_object_mut() {
+        status.retain(|field, _| field == "phase" || field == "qosClass");
+    }
+}
 
 /// Removes what a pod has gained since it was submitted, and what a creation refuses.
 pub fn as_submitted(pod: &mut Value) {
@@ -63,18 +93,30 @@ fn unmerge_label_keys(value: &mut Value) {
     }
 }
 
-/// An existing pod stays where it runs. A new one returns to its node if that still exists.
+/// An existing pod stays where it runs. A new one returns to its node if that still exists, and has its volumes.
 fn place(pod: &mut Value, live: Option<&Value>, now: &dyn Present) -> ApiResult<Option<String>> {
     if let Some(live) = live {
         keep(&mut pod["spec"], &live["spec"], "nodeName");
         keep(&mut pod["spec"], &live["spec"], "ephemeralContainers");
     } else {
         as_submitted(pod);
-        if pod["spec"]["nodeName"].as_str().is_some_and(|node| now.uid_of(&NodeKind::INFO, "", node).is_none()) {
+        let claims: Vec<Value> = claim_names(pod).filter_map(|name| now.get(&PersistentVolumeClaimKind::INFO, pod.namespace(), name)).collect();
+        let has_left = |node: &str| now.uid_of(&NodeKind::INFO, "", node).is_none() || claims.iter().any(|claim| is_elsewhere(claim, node, now));
+        if pod["spec"]["nodeName"].as_str().is_some_and(has_left) {
             remove(pod, "/spec", &["nodeName"]);
+        }
+        // With that uid, it would count as a pod that still has the claim's previous volume.
+        if claims.iter().any(|claim| Mark::of(claim).names(pod)) {
+            remove(pod, "/metadata", &["uid"]);
         }
     }
     Ok(None)
+}
+
+/// Whether a claim has a volume on another node, or has none. Only the scheduler finds a node for such a claim.
+fn is_elsewhere(claim: &Value, node: &str, now: &dyn Present) -> bool {
+    let Some(name) = volume_name(claim) else { return true };
+    now.get(&PersistentVolumeKind::INFO, "", name).is_some_and(|volume| volume.annotation(NODE_ANNOTATION).is_some_and(|home| home != node))
 }
 
 fn of_control_plane(pod: &Value) -> Option<&'static str> {

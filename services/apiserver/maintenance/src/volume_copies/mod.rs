@@ -1,9 +1,14 @@
 //! The routes for copies of volumes, below `/wheelhouse/backup`.
 //!
-//! `GET /volumes` lists the claims with their last copies, `POST /volumes` orders copies now, and `GET /volume-copies` lists those of one claim.
+//! `GET /volumes` lists the claims with their last copies and their [`standing`], `POST /volumes` orders copies now, and `GET /volume-copies` lists those of one claim.
 
+pub(crate) mod check;
+pub mod placement;
+pub mod standing;
+mod users;
 pub mod waiting;
 
+use std::collections::HashMap;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -13,19 +18,19 @@ use wheelhouse_access::Answer;
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::core::persistentvolume::copies::{CopyId, MODE_ANNOTATION, Mode, STATE_ANNOTATION, Volume, VolumeCopy, is_unreachable};
 use wheelhouse_kinds::core::persistentvolume::node_disk;
-use wheelhouse_kinds::time::timestamp;
-use wheelhouse_meta::table::age;
 use wheelhouse_meta::{Reason, Status};
 use wheelhouse_mvcc::{KeyRange, KeyValue, Snapshot};
 use wheelhouse_objects::reads::{at_least, linearizable};
 use wheelhouse_objects::stored;
 
+use self::standing::{Standing, State};
 use crate::Reply;
 use crate::backup::{RecallError, Request};
 
 pub const VOLUMES_PREFIX: &str = "/registry/core/persistentvolumes/";
 pub const CLAIMS_PREFIX: &str = "/registry/core/persistentvolumeclaims/";
 pub const NODES_PREFIX: &str = "/registry/core/nodes/";
+pub const PODS_PREFIX: &str = "/registry/core/pods/";
 
 /// Without an interval, a copy that a user has ordered is late after this.
 pub const LATE_WITHOUT_INTERVAL: Duration = Duration::from_secs(3600);
@@ -91,22 +96,10 @@ fn copies<'a>(request: &Request<'a>) -> Answer<&'a dyn Copies> {
     request.past.and_then(|past| past.copies()).ok_or_else(|| Status::failure(409, Reason::Conflict, message, None).into())
 }
 
-/// For a restore's report: the age and size of a copy, or why it cannot be restored. It must be of the claim `owner`, if there is one.
-pub(crate) async fn describe(request: &Request<'_>, name: &str, owner: Option<(&str, &str)>) -> Answer<Result<String, String>> {
-    let (copy, claim) = match copies(request)?.find(&name.parse().map_err(Status::bad_request)?).await {
-        Err(RecallError::Unreachable(cause)) => return Ok(Err(cause)),
-        found => found?,
-    };
-    if owner.is_some_and(|owner| claim.split_once('/') != Some(owner)) {
-        return Ok(Err(format!("that copy is of the claim {claim}")));
-    }
-    let age = age(Some(timestamp(&copy.time)), request.cluster.clock.now());
-    Ok(Ok(format!("its files return from the copy of {}, which is {age} old and has {} bytes", copy.time.0, copy.bytes)))
-}
-
 pub(crate) async fn list(request: &Request<'_>) -> Answer<Reply> {
     let state = linearizable(request.cluster.store).await?;
-    show(request, &state, &all(&state), waiting::all(&state).iter().map(|claim| claim.item(&state)).collect())
+    let standings = standing::standings(&state, "", request.cluster.clock.now());
+    show(request, &state, &all(&state), waiting::all(&state).iter().map(waiting::Waiting::item).collect(), &standings)
 }
 
 pub(crate) async fn history(request: &Request<'_>) -> Answer<Reply> {
@@ -136,7 +129,7 @@ pub(crate) async fn order(request: &Request<'_>) -> Answer<Reply> {
         order_one(request, &volume.name).await?;
     }
     let state = at_least(request.cluster.store, request.registry.revision()).await?;
-    show(request, &state, &volumes.iter().filter_map(|volume| find(&state, &volume.name)).collect::<Vec<_>>(), Vec::new())
+    show(request, &state, &volumes.iter().filter_map(|volume| find(&state, &volume.name)).collect::<Vec<_>>(), Vec::new(), &[])
 }
 
 async fn order_one(request: &Request<'_>, name: &str) -> Answer<()> {
@@ -156,7 +149,7 @@ async fn order_one(request: &Request<'_>, name: &str) -> Answer<()> {
 }
 
 /// Adds `volumes` to `items`.
-fn show(request: &Request<'_>, state: &Snapshot, volumes: &[Volume], mut items: Vec<Value>) -> Answer<Reply> {
+fn show(request: &Request<'_>, state: &Snapshot, volumes: &[Volume], mut items: Vec<Value>, standings: &[Standing]) -> Answer<Reply> {
     let interval = copies(request).ok().and_then(Copies::interval);
     items.extend(volumes.iter().map(|volume| {
         json!({
@@ -167,8 +160,16 @@ fn show(request: &Request<'_>, state: &Snapshot, volumes: &[Volume], mut items: 
             "problem": problem(state, volume, interval, request.cluster.clock.now()),
         })
     }));
+    let by_name: HashMap<_, _> = standings.iter().map(|one| ((one.namespace.clone(), one.claim.clone()), one)).collect();
+    for item in &mut items {
+        let [namespace, claim] = ["namespace", "claim"].map(|field| item[field].as_str().unwrap_or_default().to_owned());
+        let Some(standing) = by_name.get(&(namespace, claim)) else { continue };
+        if item["restoring"] == true || (standing.is_orphaned && standing.state == State::Blocked) {
+            item["problem"] = standing.message.as_str().into();
+        }
+    }
     items.sort_by_cached_key(|item| ["namespace", "claim"].map(|field| item[field].as_str().map(str::to_owned)));
-    Reply::json(&json!({"intervalSeconds": interval.map(|interval| interval.as_secs()), "items": items}))
+    Reply::json(&json!({"intervalSeconds": interval.map(|interval| interval.as_secs()), "items": items, "claims": standings}))
 }
 
 fn public(copy: &VolumeCopy) -> Value {

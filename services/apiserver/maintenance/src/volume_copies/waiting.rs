@@ -1,16 +1,14 @@
-//! Claims that wait for the files of a copy, and what holds them up.
+//! Claims that wait for the files of a copy, and the pods on lost nodes that hold them up.
 
 use serde_json::{Value, json};
-use wheelhouse_kinds::core::persistentvolume::copies::{CopyId, SOURCE_KIND, mounts, protocol};
-use wheelhouse_kinds::core::persistentvolume::node_disk;
+use wheelhouse_kinds::core::persistentvolume::copies::{CopyId, SOURCE_KIND, mounts};
 use wheelhouse_kinds::core::persistentvolumeclaim::backup::volume_name;
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::{KeyRange, Snapshot};
 
-use super::{CLAIMS_PREFIX, NODES_PREFIX, decode, is_lost, object};
+use super::{CLAIMS_PREFIX, PODS_PREFIX, decode, is_lost};
 
 pub const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
-const PODS_PREFIX: &str = "/registry/core/pods/";
 
 /// An unbound claim whose data source is a copy.
 pub struct Waiting {
@@ -39,25 +37,12 @@ impl Waiting {
     }
 
     /// Its entry in the list of claims.
-    pub(super) fn item(&self, state: &Snapshot) -> Value {
+    pub(super) fn item(&self) -> Value {
         let node = self.claim.annotation(SELECTED_NODE);
         json!({
             "namespace": self.claim.namespace(), "claim": self.claim.name(), "volume": "", "node": node.unwrap_or_default(), "restoring": true,
-            "nodeLost": false, "excluded": false, "live": false, "ordered": 0, "ended": 0, "problem": self.problem(state, node),
+            "nodeLost": false, "excluded": false, "live": false, "ordered": 0, "ended": 0, "problem": null,
         })
-    }
-
-    fn problem(&self, state: &Snapshot, node: Option<&str>) -> Option<String> {
-        let Some(node) = node else {
-            let pod = self.terminating.first()?;
-            return Some(format!("its restore waits until node {} has stopped pod {}, or counts as unreachable", node_of(pod), pod.name()));
-        };
-        if is_lost(state, node) {
-            return Some(format!("node {node} was to restore its copy, and has stopped reporting; delete that Node to have another one chosen"));
-        }
-        let metadata = serde_json::from_value(object(state, NODES_PREFIX, node)?["metadata"].take()).ok()?;
-        let error = protocol::restores(&metadata).remove(node_disk::volume_name(self.claim.uid()).as_str())??;
-        Some(format!("node {node} failed to restore its copy, and tries again: {error}"))
     }
 }
 

@@ -5,7 +5,7 @@
 //! the node is chosen -> each waiting claim: reserve that volume, or name the node for the provisioner -> bound -> the pod's own binding
 //! ```
 //!
-//! The texts are upstream's.
+//! A claim that names a copy goes only to a node that can fill it, and needs no class. The other messages are those of kube-scheduler.
 
 mod score;
 mod storage;
@@ -14,8 +14,10 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, TopologySelectorTerm};
+use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim};
+use wheelhouse_kinds::core::persistentvolume::copies::filling::{Refusal, copied_by, names_copy, needed_bytes};
 use wheelhouse_kinds::core::persistentvolume::matching::{self, OnNode, Search, class_of};
+use wheelhouse_kinds::core::persistentvolume::node_disk;
 use wheelhouse_kinds::view::Key;
 use wheelhouse_meta::Quantity;
 
@@ -37,6 +39,7 @@ const NO_PROVISIONER: &str = "kubernetes.io/no-provisioner";
 const NOT_REACHABLE: &str = "node(s) didn't match PersistentVolume's node affinity";
 const NONE_FREE: &str = "node(s) didn't find available persistent volumes to bind";
 const NO_SPACE: &str = "node(s) did not have enough free storage";
+const CANNOT_FILL: &str = "node(s) cannot restore the copy of a volume";
 const GONE: &str = "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)";
 
 /// A claim that a pod names.
@@ -76,6 +79,8 @@ pub struct State {
     /// `None` for a volume that is not there.
     bound: Vec<Option<Arc<PersistentVolume>>>,
     waiting: Vec<Arc<PersistentVolumeClaim>>,
+    /// The nodes that have copied a volume. Empty unless a claim waits for a copy.
+    copiers: BTreeSet<String>,
 }
 
 impl State {
@@ -93,7 +98,7 @@ pub fn state(pod: &PodInfo, storage: &Storage) -> Result<Option<State>, NoNode> 
     if pod.claims.is_empty() {
         return Ok(None);
     }
-    let mut state = State { bound: Vec::new(), waiting: Vec::new() };
+    let mut state = State { bound: Vec::new(), waiting: Vec::new(), copiers: BTreeSet::new() };
     let mut open = false;
     for asked in &pod.claims {
         let PodClaim { name, ephemeral } = asked;
@@ -120,7 +125,7 @@ pub fn state(pod: &PodInfo, storage: &Storage) -> Result<Option<State>, NoNode> 
         let waits = storage.class(class_of(claim)).is_some_and(|class| class.volume_binding_mode.as_deref() == Some("WaitForFirstConsumer"));
         if !volume.is_empty() && complete {
             state.bound.push(storage.volume(volume).cloned());
-        } else if volume.is_empty() && waits {
+        } else if volume.is_empty() && (waits || names_copy(claim)) {
             state.waiting.push(Arc::clone(claim));
         } else {
             open = true;
@@ -128,6 +133,9 @@ pub fn state(pod: &PodInfo, storage: &Storage) -> Result<Option<State>, NoNode> 
     }
     if open {
         return Err("pod has unbound immediate PersistentVolumeClaims".into());
+    }
+    if state.waiting.iter().any(|claim| names_copy(claim)) {
+        state.copiers = storage.volumes().filter_map(|volume| copied_by(&volume.metadata)).map(str::to_owned).collect();
     }
     Ok(Some(state))
 }
@@ -154,11 +162,21 @@ fn plan(state: &State, storage: &Storage, node: &NodeFacts) -> Result<Vec<Volume
     let here = OnNode { name: &node.name, labels: &node.labels };
     let mut taken = BTreeSet::new();
     let mut steps = Vec::new();
+    let mut copied_bytes = 0_u64;
     for claim in &state.waiting {
         // A provisioner is already at work for the selected node.
         let selected = selected_node(claim);
         if selected.is_some_and(|selected| selected != &*node.name) {
             return Err(NONE_FREE);
+        }
+        if names_copy(claim) {
+            // The provisioner gives back a selected node that cannot fill the claim.
+            if selected.is_none() {
+                copied_bytes = copied_bytes.saturating_add(needed_bytes(&claim.metadata));
+                check_filling(claim, copied_bytes, state, storage, node)?;
+            }
+            steps.push(VolumeStep::SelectNode { claim: Arc::clone(claim) });
+            continue;
         }
         let key = key_of(claim);
         let mut unavailable = storage.promised_to_others(&key);
@@ -181,14 +199,25 @@ fn plan(state: &State, storage: &Storage, node: &NodeFacts) -> Result<Vec<Volume
 /// Checks that the claim's class has a provisioner that may make a volume for this node, and has room for it.
 fn check_provisioning(claim: &PersistentVolumeClaim, storage: &Storage, node: &NodeFacts) -> Result<(), &'static str> {
     let class = storage.class(class_of(claim)).filter(|class| !matches!(class.provisioner.as_str(), "" | NO_PROVISIONER)).ok_or(NONE_FREE)?;
-    let topologies = class.allowed_topologies.as_deref().unwrap_or_default();
-    if !topologies.is_empty() && !topologies.iter().any(|term| holds(term, node)) {
+    if !matching::allows(class, &node.labels) {
         return Err(NONE_FREE);
     }
-    if requested(claim).is_some_and(|size| !storage.has_capacity(class, &size, &node.labels)) {
+    let exceeds_disk = class.provisioner == node_disk::PROVISIONER && node.site.is_exceeded_by(claim);
+    if exceeds_disk || requested(claim).is_some_and(|size| !storage.has_capacity(class, &size, &node.labels)) {
         return Err(NO_SPACE);
     }
     Ok(())
+}
+
+/// Checks that the node can download the claim's copy. `bytes` includes the pod's earlier claims.
+fn check_filling(claim: &PersistentVolumeClaim, bytes: u64, state: &State, storage: &Storage, node: &NodeFacts) -> Result<(), &'static str> {
+    let class = storage.class(class_of(claim)).filter(|class| class.provisioner == node_disk::PROVISIONER);
+    match node.site.refusal(bytes, state.copiers.contains(&*node.name)) {
+        Some(Refusal::NoRoom { .. }) => Err(NO_SPACE),
+        Some(_) => Err(CANNOT_FILL),
+        None if class.is_some_and(|class| !matching::allows(class, &node.labels)) => Err(NONE_FREE),
+        None => Ok(()),
+    }
 }
 
 pub fn selected_node(claim: &PersistentVolumeClaim) -> Option<&str> {
@@ -199,11 +228,6 @@ fn requested(claim: &PersistentVolumeClaim) -> Option<Quantity> {
     Quantity::parse(&claim.spec.as_ref()?.resources.as_ref()?.requests.as_ref()?.get("storage")?.0).ok()
 }
 
-fn holds(term: &TopologySelectorTerm, node: &NodeFacts) -> bool {
-    let mut expressions = term.match_label_expressions.iter().flatten().peekable();
-    expressions.peek().is_some() && expressions.all(|wanted| node.labels.get(&wanted.key).is_some_and(|value| wanted.values.contains(value)))
-}
-
 pub fn key_of(claim: &PersistentVolumeClaim) -> Key {
     Key::new(claim.metadata.namespace.clone().unwrap_or_default(), claim.metadata.name.clone().unwrap_or_default())
 }
@@ -211,7 +235,9 @@ pub fn key_of(claim: &PersistentVolumeClaim) -> Key {
 pub fn helps(pod: &PodInfo, change: &Change) -> bool {
     match change {
         Change::Storage => !pod.claims.is_empty(),
-        Change::Node { old, new: Some(new) } => !pod.claims.is_empty() && old.as_ref().is_none_or(|old| old.labels != new.labels),
+        Change::Node { old, new: Some(new) } => {
+            !pod.claims.is_empty() && old.as_ref().is_none_or(|old| old.labels != new.labels || old.site != new.site)
+        }
         _ => false,
     }
 }
@@ -360,6 +386,41 @@ mod tests {
         let pod = pod("p", json!({"spec": {"volumes": [{"name": "v", "ephemeral": {}}]}}));
         world.snapshot.storage.set_claim(&Key::new("default", "p-v"), Some(claim("p-v", json!({}), "")));
         assert_eq!(told(&mut world, &pod), "0/2 nodes are available: PVC default/p-v was not created for pod default/p (pod is not owner).");
+    }
+
+    fn with_disk(disk: Value) -> Value {
+        json!({"metadata": {"labels": {node_disk::ENABLED_LABEL: "true"}, "annotations": {"storage.wheelhouse.dev/disk": disk.to_string()}}})
+    }
+
+    #[test]
+    fn a_claim_that_names_a_copy_needs_a_node_that_can_fill_it_and_no_class() {
+        let (mut world, pod) = (World::default(), with_claim("c"));
+        let mut filled = Arc::unwrap_or_clone(claim("c", json!({"storage.wheelhouse.dev/copy-bytes": "100"}), ""));
+        let source = json!({"apiGroup": "storage.wheelhouse.dev", "kind": "VolumeCopy", "name": "system.pvc-old.1.2"});
+        filled.spec.as_mut().unwrap().data_source_ref = serde_json::from_value(source).unwrap();
+        world.snapshot.storage.set_claim(&Key::new("default", "c"), Some(Arc::new(filled)));
+        world.node("old", json!({"metadata": {"labels": {node_disk::ENABLED_LABEL: "true"}}}));
+        world.node("small", with_disk(json!({"availableBytes": 99})));
+        world.node("unable", with_disk(json!({"availableBytes": 100, "unable": "no restic"})));
+        world.snapshot.storage.set_volume("empty", Some(volume("empty", "small")));
+        assert_eq!(told(&mut world, &pod), format!("0/3 nodes are available: 1 {NO_SPACE}, 2 {CANNOT_FILL}."));
+
+        let copy = json!({"id": "system.pvc-v.1.2", "time": "2027-01-01T00:00:00Z", "bytes": 1, "uploadedBytes": 1, "pauseMillis": 1});
+        let annotations = json!({"storage.wheelhouse.dev/node": "old", "storage.wheelhouse.dev/copies": json!({"last": copy}).to_string()});
+        world.snapshot.storage.set_volume("v", Some(Arc::new(serde_json::from_value(json!({"metadata": {"annotations": annotations}})).unwrap())));
+        assert_eq!(told(&mut world, &pod), "old");
+        world.snapshot.storage.set_volume("v", None);
+        world.node("small", with_disk(json!({"availableBytes": 100})));
+        assert_eq!(told(&mut world, &pod), "small");
+    }
+
+    #[test]
+    fn a_node_disk_claim_goes_to_a_disk_that_is_as_large() {
+        let (mut world, pod) = (world(node_disk::PROVISIONER), with_claim("c"));
+        world.snapshot.storage.set_claim(&Key::new("default", "c"), Some(claim("c", json!({}), "")));
+        world.node("a", with_disk(json!({"capacityBytes": 1000})));
+        world.node("b", with_disk(json!({"capacityBytes": 1 << 30})));
+        assert_eq!(told(&mut world, &pod), "b");
     }
 
     #[test]

@@ -8,6 +8,7 @@ use std::str::FromStr;
 use serde_json::{Value, json};
 use wheelhouse_base::ClusterId;
 
+use super::filling::BYTES_ANNOTATION;
 use crate::core::persistentvolume::node_disk::is_volume_name;
 use crate::framework::backup::remove;
 
@@ -42,6 +43,7 @@ impl CopyId {
 
     /// Makes a new, unbound claim wait for the files of this copy.
     pub fn fill(&self, claim: &mut Value) {
+        Self::remove_from(claim);
         for field in ["dataSource", "dataSourceRef"] {
             claim["spec"][field] = json!({"apiGroup": SOURCE_GROUP, "kind": SOURCE_KIND, "name": self});
         }
@@ -51,6 +53,7 @@ impl CopyId {
     pub(crate) fn remove_from(claim: &mut Value) {
         if Self::source_of(claim).is_some() {
             remove(claim, "/spec", &["dataSource", "dataSourceRef"]);
+            remove(claim, "/metadata/annotations", &[BYTES_ANNOTATION]);
         }
     }
 }

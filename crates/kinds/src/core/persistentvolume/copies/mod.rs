@@ -8,6 +8,7 @@
 //! A node can edit its own Node, so the annotation there only wakes the agent. The PersistentVolume decides.
 
 pub mod departure;
+pub mod filling;
 mod id;
 pub mod protocol;
 #[cfg(test)]

@@ -15,6 +15,7 @@ use std::sync::Arc;
 use k8s_openapi::api::core::v1::{ObjectReference, PersistentVolume, PersistentVolumeClaim};
 use k8s_openapi::api::storage::v1::StorageClass;
 
+use super::super::copies::filling::names_copy;
 use super::super::matching::{self, Search, class_of, refers_to};
 use crate::plan::{EventNote, EventType, Operation, Plan};
 use crate::reconciler::{Context, Reconciler, Trigger};
@@ -171,6 +172,8 @@ fn await_volume(claim: &PersistentVolumeClaim, class: Option<&StorageClass>, wai
             let message = "waiting for first consumer to be created before binding".to_owned();
             plan.events.push(note(claim, EventType::Normal, "WaitForFirstConsumer", message));
         }
+        // The node-disk provisioner fills it without a class.
+        None if names_copy(claim) => {}
         Some(provisioner) if provisioner.starts_with(BUILT_IN) => {
             let driver = CSI_DRIVERS.iter().find(|(in_tree, _)| *in_tree == provisioner);
             let advice = driver.map(|(_, driver)| format!("; install the CSI driver {driver}, and use a StorageClass with that provisioner"));

@@ -20,22 +20,25 @@ use crate::backup::state::Stored;
 /// The past objects that stand for data, by namespace and name.
 pub struct Claims {
     by_namespace: BTreeMap<String, BTreeMap<String, Stored>>,
-    is_undo: bool,
     /// The keys of those that get the files of a copy, or their earlier volume.
     refilled: Mutex<HashSet<Bytes>>,
 }
 
 impl Claims {
-    pub fn among<'a>(objects: impl Iterator<Item = &'a Stored>, is_undo: bool) -> Self {
+    pub fn among<'a>(objects: impl Iterator<Item = &'a Stored>) -> Self {
         let mut by_namespace: BTreeMap<String, BTreeMap<String, Stored>> = BTreeMap::new();
         for claim in objects.filter(|object| object.of.backup.restore().missing_data.is_some() && rules::is_restored(object)) {
             by_namespace.entry(claim.namespace().to_owned()).or_default().insert(claim.name().to_owned(), claim.clone());
         }
-        Self { by_namespace, is_undo, refilled: Mutex::default() }
+        Self { by_namespace, refilled: Mutex::default() }
     }
 
     pub fn refilled(&self, claim: &Stored) {
         self.refilled.lock().insert(claim.record.key.clone());
+    }
+
+    pub fn forget_refills(&self) {
+        self.refilled.lock().clear();
     }
 
     pub fn is_refilled(&self, claim: &Stored) -> bool {
@@ -63,20 +66,21 @@ impl Claims {
             }
             let advice = match self.missing(claim, now) {
                 None | Some(MissingData::Unknown) => continue,
-                Some(MissingData::Gone) => "is gone. To start without it",
-                Some(_) => "is not back. Restore the claim, and repeat this command. To start without the data",
+                Some(MissingData::Gone) => "is gone. To start without it, pass --without-data".to_owned(),
+                Some(_) => {
+                    let kind = [stored.of.plural.as_str(), stored.of.group.as_str()].join(".");
+                    let alone = format!("--namespace {} --kind {}/{}", stored.namespace(), kind.trim_end_matches('.'), stored.name());
+                    format!("is not back. Restore the claim, and repeat this command. To start without the data, restore only {alone}")
+                }
             };
-            let kind = [stored.of.plural.as_str(), stored.of.group.as_str()].join(".");
-            let alone = format!("--namespace {} --kind {}/{}", stored.namespace(), kind.trim_end_matches('.'), stored.name());
-            return Err(Status::plain(format!("held back: the data of the claim {name:?} {advice}, restore only {alone}")).into());
+            return Err(Status::plain(format!("held back: the data of the claim {name:?} {advice}")).into());
         }
         Ok(())
     }
 
-    /// Makes the outcome of a claim a failure unless it is on its old data. Data that is gone fails
-    /// only an undo, so that a restore can bring back an empty claim on request.
+    /// Makes the outcome of a claim a failure unless it is on its old data.
     pub fn judge(&self, claim: &Stored, outcome: &mut Outcome, now: &dyn Present) {
-        if self.missing(claim, now).is_some_and(|missing| self.is_undo || missing != MissingData::Gone) {
+        if self.missing(claim, now).is_some() {
             outcome.action = Action::Failed;
             if outcome.notes.is_empty() {
                 outcome.notes.push("it is not on its old data; repeat the restore".to_owned());

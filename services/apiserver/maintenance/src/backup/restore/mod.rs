@@ -6,7 +6,7 @@
 //! ```
 //!
 //! There is no transaction around the objects. Each is compared with the present and written by itself, so a restore that was interrupted or has
-//! partly failed can be repeated.
+//! partly failed can be repeated. One that asks for copies first rehearses its claims, and writes nothing if one of them fails.
 
 mod data;
 mod object;
@@ -25,6 +25,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use wheelhouse_access::Answer;
 use wheelhouse_base::{Moment, Point, Revision};
+use wheelhouse_kinds::backup::Rank;
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::Snapshot;
 use wheelhouse_objects::reads::linearizable;
@@ -35,6 +36,7 @@ use super::selection::Selection;
 use super::state::{State, Stored};
 use super::types::Types;
 use crate::Reply;
+use crate::volume_copies::standing::{Standing, standings};
 pub use rules::is_same_content;
 pub use writer::Registry;
 
@@ -60,6 +62,9 @@ struct Options {
     volumes: bool,
     /// With `volumes`, the copy for the one selected claim, in place of its last.
     copy: Option<String>,
+    /// Accept claims whose data is gone.
+    #[serde(default)]
+    without_data: bool,
     /// The cluster's name, for the commands that the report suggests.
     cluster: Option<String>,
     #[serde(default)]
@@ -73,6 +78,8 @@ struct Report<'a> {
     dry_run: bool,
     objects: Vec<Line<'a>>,
     created_since: Vec<Name<'a>>,
+    /// The selected claims that have not failed, as they are now. The restore is complete when none waits or is blocked.
+    claims: Vec<Standing>,
 }
 
 #[derive(Serialize)]
@@ -138,7 +145,7 @@ pub async fn restore(request: &Request<'_>) -> Answer<Reply> {
     let (mut objects, _charge) = then.objects(&selection, request.memory)?;
     let now = linearizable(request.cluster.store).await?;
     let is_at_stake = |object: &&Stored| !writes.as_ref().is_some_and(|writes| writes.updates(object));
-    let claims = data::Claims::among(objects.iter().filter(is_at_stake), writes.is_some());
+    let claims = data::Claims::among(objects.iter().filter(is_at_stake));
     let undo = match &writes {
         Some(writes) => undo::Plan::narrow(&mut objects, writes, &then.types, &now, options.replace),
         None => {
@@ -156,8 +163,9 @@ pub async fn restore(request: &Request<'_>) -> Answer<Reply> {
         undo: &undo,
         is_undo: writes.is_some(),
         claims,
-        files,
+        files: &files,
         replace: options.replace,
+        without_data: options.without_data,
         dry_run: options.dry_run,
         began: now.revision(),
         revision: AtomicU64::new(now.revision()),
@@ -168,7 +176,12 @@ pub async fn restore(request: &Request<'_>) -> Answer<Reply> {
     };
     drop(now);
 
+    let refused = if files.wants_copies() && !options.dry_run { restorer.rehearse(&objects).await? } else { Vec::new() };
+    if !refused.is_empty() {
+        return Reply::json(&Report { at: then.point, dry_run: false, objects: refused, created_since: Vec::new(), claims: Vec::new() });
+    }
     let outcomes = restorer.run(&objects).await?;
+    let claims = restorer.standings(&objects, &outcomes, selection.namespace()).await?;
     newer.retain(|object| !restorer.casualties.lock().contains(&object.record.key));
     let lines = objects.iter().zip(outcomes).map(|((_, object), outcome)| Line {
         action: outcome.action,
@@ -180,6 +193,7 @@ pub async fn restore(request: &Request<'_>) -> Answer<Reply> {
         dry_run: options.dry_run,
         objects: lines.chain(undo.left_out()).collect(),
         created_since: newer.iter().map(Name::of).collect(),
+        claims,
     })
 }
 
@@ -225,8 +239,9 @@ struct Restorer<'a> {
     undo: &'a undo::Plan,
     is_undo: bool,
     claims: data::Claims,
-    files: refill::Files<'a>,
+    files: &'a refill::Files<'a>,
     replace: bool,
+    without_data: bool,
     dry_run: bool,
     /// The revision before its first write.
     began: Revision,
@@ -243,17 +258,57 @@ struct Restorer<'a> {
 }
 
 impl Restorer<'_> {
+    /// Makes a dry run of the claims and of what precedes them. Returns the lines of the claims that would fail.
+    async fn rehearse<'o>(&mut self, objects: &'o [(Stage, Stored)]) -> Answer<Vec<Line<'o>>> {
+        let end = objects.iter().rposition(|(_, object)| object.of.backup.rank == Rank::Claim).map_or(0, |last| last + 1);
+        let pending = self.pending.clone();
+        self.dry_run = true;
+        let outcomes = self.first_pass(&objects[..end]).await?;
+        (self.dry_run, self.pending) = (false, pending);
+        self.assumed.clear();
+        self.claims.forget_refills();
+        self.files.checks.start_over();
+        let failed =
+            objects.iter().zip(outcomes).filter(|((_, object), outcome)| object.of.backup.rank == Rank::Claim && outcome.action == Action::Failed);
+        let line = |((_, object), outcome): (&'o (Stage, Stored), Outcome)| Line {
+            action: Action::Failed,
+            object: Name::of(object),
+            message: format!("{}; nothing was changed", outcome.notes.join("; ")),
+        };
+        Ok(failed.map(line).collect())
+    }
+
+    async fn standings(&self, objects: &[(Stage, Stored)], outcomes: &[Outcome], namespace: &str) -> Answer<Vec<Standing>> {
+        let restored =
+            objects.iter().zip(outcomes).filter(|((_, object), outcome)| outcome.action != Action::Failed && self.claims.past_of(object).is_some());
+        let names: HashSet<(&str, &str)> = restored.map(|((_, object), _)| (object.namespace(), object.name())).collect();
+        if self.dry_run || names.is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut all = standings(&self.snapshot().await?, namespace, self.request.cluster.clock.now());
+        all.retain(|one| names.contains(&(one.namespace.as_str(), one.claim.as_str())));
+        Ok(all)
+    }
+
     /// Returns an outcome for each object. Fails only if the cluster cannot take writes.
     async fn run(&mut self, objects: &[(Stage, Stored)]) -> Answer<Vec<Outcome>> {
+        let mut outcomes = self.first_pass(objects).await?;
+        let interrupted = |status| interrupted(status, objects.len(), objects.len());
+        for ((_, object), first) in objects.iter().zip(&mut outcomes) {
+            if first.awaits_owner {
+                first.merge(self.restore(object).await.map_err(interrupted)?);
+            }
+            self.judge_data(object, first).await.map_err(interrupted)?;
+        }
+        Ok(outcomes)
+    }
+
+    async fn first_pass(&mut self, objects: &[(Stage, Stored)]) -> Answer<Vec<Outcome>> {
         let mut outcomes: Vec<Outcome> = Vec::with_capacity(objects.len());
-        let interrupted = |mut status: Box<Status>, done: usize| {
-            status.message = format!("the restore stopped after {done} of {} objects and can be repeated: {}", objects.len(), status.message);
-            status
-        };
         let stages = objects.chunk_by(|(one, _), (other, _)| one == other);
         for batch in stages.flat_map(|stage| stage.chunks(CONCURRENT_WRITES)) {
             let writes: Vec<_> = batch.iter().map(|(_, object)| self.restore(object)).collect();
-            let done = try_join_all(writes).await.map_err(|status| interrupted(status, outcomes.len()))?;
+            let done = try_join_all(writes).await.map_err(|status| interrupted(status, outcomes.len(), objects.len()))?;
             for ((_, object), outcome) in batch.iter().zip(done) {
                 self.pending.remove(&object.record.key);
                 if self.dry_run && outcome.action == Action::Create {
@@ -264,16 +319,13 @@ impl Restorer<'_> {
             // A dry run never waits, and would otherwise keep its CPU slot until it is done.
             tokio::task::yield_now().await;
         }
-
-        for ((_, object), first) in objects.iter().zip(&mut outcomes) {
-            if first.awaits_owner {
-                let second = self.restore(object).await.map_err(|status| interrupted(status, objects.len()))?;
-                first.merge(second);
-            }
-            self.judge_data(object, first).await.map_err(|status| interrupted(status, objects.len()))?;
-        }
         Ok(outcomes)
     }
+}
+
+fn interrupted(mut status: Box<Status>, done: usize, all: usize) -> Box<Status> {
+    status.message = format!("the restore stopped after {done} of {all} objects and can be repeated: {}", status.message);
+    status
 }
 
 impl Outcome {

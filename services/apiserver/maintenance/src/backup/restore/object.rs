@@ -89,7 +89,7 @@ impl Restorer<'_> {
         let (resource, snapshot) = (self.resource(stored)?, self.snapshot().await?);
         let now = Attempt { restorer: self, stored, hooks: stored.of.backup.restore(), past: Value::Null, resource, snapshot };
         self.claims.judge(claim, outcome, &now);
-        Ok(())
+        Box::pin(now.judge_awaited_copy(claim, outcome)).await
     }
 
     /// Whether a controller has created it because this restore has brought its namespace back.
@@ -264,7 +264,9 @@ impl Attempt<'_> {
             Some(live) => rules::prepare_update(&self.resource, &mut object, live),
             None => rules::prepare_create(&mut object),
         }
-        outcome.notes.extend((self.hooks.adapt)(&mut object, live, self)?);
+        let note = (self.hooks.adapt)(&mut object, live, self)?;
+        // In a second turn, the note would be about the data that the first has replaced on purpose.
+        outcome.notes.extend(note.filter(|_| !self.restorer.claims.is_refilled(self.stored)));
         Ok((object, outcome))
     }
 
@@ -313,6 +315,10 @@ impl Present for Attempt<'_> {
 
     fn may_replace(&self) -> bool {
         self.restorer.replace
+    }
+
+    fn accepts_loss(&self) -> bool {
+        self.restorer.without_data
     }
 }
 

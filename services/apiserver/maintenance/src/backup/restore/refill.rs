@@ -6,7 +6,7 @@ use bytes::Bytes;
 use serde_json::Value;
 use wheelhouse_access::Answer;
 use wheelhouse_kinds::framework::deletion::Propagation;
-use wheelhouse_kinds::framework::refill::{Refill, Refiller, Wish};
+use wheelhouse_kinds::framework::refill::{Ending, Refill, Refiller, Wish};
 use wheelhouse_meta::object::Object;
 use wheelhouse_meta::{Reason, Status};
 use wheelhouse_mvcc::KeyRange;
@@ -16,13 +16,15 @@ use super::{Action, Options, Outcome};
 use crate::backup::RecallError;
 use crate::backup::state::{State, Stored};
 use crate::backup::types::Types;
-use crate::volume_copies;
+use crate::volume_copies::check::Checks;
+use crate::volume_copies::placement::Scene;
 
 /// What a restore does about the data of its objects.
 pub struct Files<'a> {
     then: &'a State,
     wish: Wish<'a>,
     cluster: &'a str,
+    pub checks: Checks,
 }
 
 /// The result of [`Attempt::refill`].
@@ -46,7 +48,7 @@ impl<'a> Files<'a> {
             None if options.volumes => Wish::LastCopy,
             None => Wish::Objects,
         };
-        Self { then, wish, cluster: options.cluster.as_deref().unwrap_or("CLUSTER") }
+        Self { then, wish, cluster: options.cluster.as_deref().unwrap_or("CLUSTER"), checks: Checks::default() }
     }
 
     /// Fails if copies are wanted and the selection does not fit.
@@ -70,7 +72,7 @@ impl<'a> Files<'a> {
         Err(RecallError::Unreachable(message).into())
     }
 
-    fn wants_copies(&self) -> bool {
+    pub fn wants_copies(&self) -> bool {
         matches!(self.wish, Wish::LastCopy | Wish::Copy(_))
     }
 
@@ -82,66 +84,120 @@ impl<'a> Files<'a> {
 
 impl Attempt<'_> {
     pub(super) async fn refill(&self, live: Option<&Value>) -> Answer<Refilled> {
-        let (request, files) = (self.restorer.request, &self.restorer.files);
+        let (request, files) = (self.restorer.request, self.restorer.files);
         let Some(hooks) = self.hooks.refiller else { return Ok(Refilled::No(None)) };
         // An object has a second turn if its owner came later.
         if self.restorer.claims.is_refilled(self.stored) || (!files.wants_copies() && live.is_some_and(Object::is_being_deleted)) {
             return Ok(Refilled::No(None));
         }
-        // A claim that was filled by hand may have the copy of another, but a copy that the user names must be its own.
-        let owner = matches!(files.wish, Wish::Copy(_)).then(|| (self.stored.namespace(), self.stored.name()));
-        let outcome = match (hooks.plan)(&self.past, files.record_of(hooks, &self.past).as_ref(), live, files.wish, self) {
-            Refill::From { copy, object } => match volume_copies::describe(request, &copy, owner).await? {
+        let plan = |wish| (hooks.plan)(&self.past, files.record_of(hooks, &self.past).as_ref(), live, wish, self);
+        let outcome = match plan(files.wish) {
+            Refill::From { copy, mut object } => match self.check(&mut object, &copy).await? {
                 Ok(note) => self.put(hooks, object, live, note).await?,
                 Err(cause) if files.wants_copies() => return Ok(Refilled::Done(Outcome::failed(cause))),
-                Err(cause) => return Ok(Refilled::No(Some(cause))),
+                // It is then restored like an object that had no copy.
+                Err(cause) => match plan(Wish::Undo) {
+                    Refill::Other { object, note } => self.put(hooks, object, live, format!("{cause}; {note}")).await?,
+                    _ => return Ok(Refilled::No(Some(cause))),
+                },
             },
             Refill::Begun { copy, is_waiting } => {
-                let mut notes = vec![volume_copies::describe(request, &copy, None).await?.unwrap_or_else(|cause| cause)];
-                if is_waiting {
-                    notes.extend(self.stop_users(hooks, false).await?);
-                }
-                Outcome { notes, ..Outcome::default() }
+                let described = files.checks.describe(request, &copy).await?.unwrap_or_else(|_| format!("the copy {copy}"));
+                let note = if is_waiting {
+                    format!("its files return from {described}")
+                } else {
+                    let again = "to discard those, pass --at latest --volumes --replace and that --copy";
+                    format!("it was filled from {described}, and keeps its later writes; {again}")
+                };
+                Outcome { notes: [vec![note], self.stop_old_users(hooks, live).await?].concat(), ..Outcome::default() }
             }
-            Refill::Back(note) => self.put(hooks, self.past.clone(), live, note.to_owned()).await?,
+            Refill::Other { object, note } => self.put(hooks, object, live, note.to_owned()).await?,
             Refill::Lacking(cause) => return Ok(Refilled::Done(Outcome::failed(cause.to_owned()))),
-            Refill::No(note) => return Ok(Refilled::No(note.map(str::to_owned))),
+            Refill::No(note) => {
+                let notes: Vec<String> = note.map(str::to_owned).into_iter().chain(self.stop_old_users(hooks, live).await?).collect();
+                return Ok(Refilled::No((!notes.is_empty()).then(|| notes.join("; "))));
+            }
         };
         self.restorer.claims.refilled(self.stored);
         Ok(Refilled::Done(outcome))
     }
 
-    async fn put(&self, hooks: &Refiller, object: Value, live: Option<&Value>, note: String) -> Answer<Outcome> {
+    /// Fails the outcome of an object that waits for a copy which is not whole.
+    pub(super) async fn judge_awaited_copy(&self, past: &Stored, outcome: &mut Outcome) -> Answer<()> {
+        let Some(hooks) = self.hooks.refiller.filter(|_| !matches!(outcome.action, Action::Replace | Action::Failed)) else { return Ok(()) };
+        let object = Stored::find(&past.of, &self.snapshot, past.namespace(), past.name());
+        let object = object.or_else(|| (!self.restorer.claims.is_refilled(past)).then(|| past.clone())).and_then(|object| object.decode());
+        if let Some(copy) = object.as_ref().and_then(hooks.awaited)
+            && let Err(cause) = self.restorer.files.checks.describe(self.restorer.request, &copy).await?
+        {
+            *outcome = Outcome::failed(format!("{cause}; it stays Pending until you restore it with --volumes and an earlier --copy, or delete it"));
+        }
+        Ok(())
+    }
+
+    /// Returns the note for an object that can be filled from `copy`, or else the refusal.
+    async fn check(&self, object: &mut Value, copy: &str) -> Answer<Result<String, String>> {
+        let files = self.restorer.files;
+        let described = files.checks.describe(self.restorer.request, copy).await?;
+        let returns = |key: &[u8]| self.restorer.pending.contains(key);
+        let scene = Scene { now: &self.snapshot, then: &files.then.snapshot, returns: &returns, fills_all: files.wants_copies() };
+        Ok(described.and_then(|described| {
+            let warning = files.checks.place(object, copy, matches!(files.wish, Wish::Copy(_)), &scene)?;
+            Ok([format!("its files return from {described}")].into_iter().chain(warning).collect::<Vec<_>>().join("; "))
+        }))
+    }
+
+    async fn put(&self, hooks: &Refiller, mut object: Value, live: Option<&Value>, note: String) -> Answer<Outcome> {
+        let users = if live.is_some() { self.users(hooks) } else { Vec::new() };
+        (hooks.note_users)(&mut object, &users);
         let attempt = Attempt { past: object, resource: self.resource.clone(), snapshot: self.snapshot.clone(), ..*self };
         let mut outcome = attempt.write_new(None, live).await?;
         outcome.notes.insert(0, note);
         let Some(live) = live else { return Ok(outcome) };
-        outcome.notes.extend(self.stop_users(hooks, true).await?);
-        outcome.notes.extend(self.describe_leftover(hooks, live));
+        outcome.notes.extend(self.stop_users(hooks, &attempt.past, true).await?);
+        outcome.notes.extend(self.describe_leftover(hooks, live, &users));
         Ok(Outcome { action: Action::Replace, ..outcome })
     }
 
-    /// Deletes what uses the replaced object, and returns a note for each.
-    async fn stop_users(&self, hooks: &Refiller, is_fresh: bool) -> Answer<Vec<String>> {
-        let (request, name, (kind, field)) = (self.restorer.request, self.stored.name(), hooks.users);
+    /// The objects that mention this one in the hooks' field.
+    fn users(&self, hooks: &Refiller) -> Vec<Value> {
+        let Some(of) = self.restorer.types.find(hooks.users.0) else { return Vec::new() };
+        let (range, mention) = (KeyRange::prefix(of.key(self.stored.namespace(), "")), format!(r#""{}":"{}""#, hooks.users.1, self.stored.name()));
+        let records = self.snapshot.records(&range).filter(|record| std::str::from_utf8(&record.value).is_ok_and(|text| text.contains(&mention)));
+        records.filter_map(|record| Stored::new(of, record).decode()).collect()
+    }
+
+    /// Finishes a restore that was interrupted after it had replaced the object.
+    async fn stop_old_users(&self, hooks: &Refiller, live: Option<&Value>) -> Answer<Vec<String>> {
+        match live.filter(|live| (hooks.has_old_users)(live)) {
+            Some(live) => self.stop_users(hooks, live, false).await,
+            None => Ok(Vec::new()),
+        }
+    }
+
+    /// Ends what uses the data that `object` has replaced, and returns a note for each.
+    async fn stop_users(&self, hooks: &Refiller, object: &Value, is_fresh: bool) -> Answer<Vec<String>> {
+        let (request, dry_run, kind) = (self.restorer.request, self.restorer.dry_run, hooks.users.0);
         let now = Attempt { past: Value::Null, resource: self.resource.clone(), snapshot: self.restorer.snapshot().await?, ..*self };
-        let (of, resource) =
-            self.restorer.types.find(kind).zip(request.catalogue.stored(kind.group, kind.plural)).ok_or_else(Status::path_not_found)?;
-        let (range, mention) = (KeyRange::prefix(of.key(self.stored.namespace(), "")), format!(r#""{field}":"{name}""#));
-        let records = now.snapshot.records(&range).filter(|record| std::str::from_utf8(&record.value).is_ok_and(|text| text.contains(&mention)));
-        let users: Vec<Value> = records.filter_map(|record| Stored::new(of, record).decode()).collect();
+        let resource = request.catalogue.stored(kind.group, kind.plural).ok_or_else(Status::path_not_found)?;
         let mut notes = Vec::new();
-        for user in users {
-            let Some(stop) = (hooks.stop)(&user, name, is_fresh, &now) else { continue };
-            let deleted = match stop.is_forced {
-                _ if self.restorer.dry_run => Ok(()),
-                true => request.registry.force_delete(resource, &user).await,
-                false => request.registry.delete(resource, &user, Propagation::Background).await,
+        for user in now.users(hooks) {
+            let Some(stop) = (hooks.stop)(&user, object, is_fresh, &now) else { continue };
+            let ended = match &stop.ending {
+                Ending::Replace(successor) => request.registry.replace(resource, successor, &user, dry_run).await.map(drop),
+                _ if dry_run => Ok(()),
+                Ending::Force => request.registry.force_delete(resource, &user).await,
+                Ending::Delete => request.registry.delete(resource, &user, Propagation::Background).await,
             };
-            match deleted {
+            match ended {
                 Err(mut status) if !status.is(Reason::NotFound) && !status.is(Reason::Conflict) => {
-                    status.message =
-                        format!("it was replaced, but {} {} still uses the old files; delete that: {}", kind.kind, user.name(), status.message);
+                    let user = format!("{} {}", kind.kind, user.name());
+                    let what = if dry_run {
+                        format!("{user} could not be created again; delete that first")
+                    } else {
+                        format!("it was replaced, but {user} still uses the old files; delete that")
+                    };
+                    status.message = format!("{what}: {}", status.message);
                     return Err(status);
                 }
                 _ => notes.push(stop.note),
@@ -150,8 +206,8 @@ impl Attempt<'_> {
         Ok(notes)
     }
 
-    fn describe_leftover(&self, hooks: &Refiller, live: &Value) -> Option<String> {
-        let (leftover, files) = ((hooks.leftover)(live, self)?, &self.restorer.files);
+    fn describe_leftover(&self, hooks: &Refiller, live: &Value, users: &[Value]) -> Option<String> {
+        let (leftover, files) = ((hooks.leftover)(live, users, self)?, self.restorer.files);
         let Some(selection) = leftover.selection.filter(|_| !self.restorer.dry_run && files.wants_copies()) else { return Some(leftover.note) };
         let undo = format!("restore {} --at {} --namespace {} --kind {selection} --replace", files.cluster, self.restorer.began, live.namespace());
         Some(format!("{}, and `wheelhouse cluster {undo}` brings them back", leftover.note))

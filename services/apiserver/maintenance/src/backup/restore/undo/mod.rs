@@ -185,8 +185,9 @@ impl Planner<'_> {
     }
 }
 
-/// The present object with the name and the uid of `past`.
+/// The present object with the name and the uid of `past`, or the one that continues it.
 fn same_object(past: &Stored, now: &Snapshot) -> Option<Stored> {
-    let record = now.get(&past.record.key).filter(|record| meta(&record.value).uid == meta(&past.record.value).uid)?;
-    Some(Stored::new(&past.of, record))
+    let live = Stored::new(&past.of, now.get(&past.record.key)?);
+    let is_continued = || Some(past.of.backup.restore().is_continued?(&past.decode()?, &live.decode()?));
+    (meta(&live.record.value).uid == meta(&past.record.value).uid || is_continued() == Some(true)).then_some(live)
 }
