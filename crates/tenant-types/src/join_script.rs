@@ -89,6 +89,18 @@ mod tests {
         assert_eq!(said, format!("Installing {packages}\ndnf -qy install {packages}\n"));
     }
 
+    #[test]
+    fn restic_is_installed_on_a_machine_that_has_everything_else() {
+        let script = JoinScript::new("", "", "", "", &[]).script;
+        let (functions, main) = script.split_once("main() {").unwrap();
+        let line = main.lines().find(|line| line.contains("restic")).unwrap();
+        // `command` finds only the package manager, which fails until its lists are updated.
+        let machine =
+            r#"https_proxy=; command() { [ "$2" = apt-get ]; }; get() { [ "$2" = update ] && lists=1 || [ -n "${lists:-}" ] && echo "$@" >&2; }"#;
+        let said = run(&format!("{}{machine}\n{line}", functions.replace("apt-get -qq", "get -qq")));
+        assert_eq!(said, "-qq update\n-qq -o DPkg::Lock::Timeout=300 install --no-install-recommends restic\n");
+    }
+
     /// Node groups pass their user data through Jinja.
     #[test]
     fn user_data_is_yaml_without_jinja_markers() {

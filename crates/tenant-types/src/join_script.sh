@@ -40,20 +40,18 @@ install_packages() {
   # The lists that the machine has may be enough.
   apt-get -qq update || true
   apt-get -qq -o DPkg::Lock::Timeout=300 install --no-install-recommends ca-certificates "$@" >/dev/null
-  apt-get -qq -o DPkg::Lock::Timeout=300 install --no-install-recommends restic >/dev/null || echo "Without restic, this node's volumes get no copies"
 }
 
-# The node works without it, unless its cluster requires encryption.
-install_wireguard() {
-  command -v wg >/dev/null && return
-  if command -v apt-get >/dev/null; then
-    # The package recommends a kernel.
-    set -- apt-get -qq -o DPkg::Lock::Timeout=300 install --no-install-recommends
-  else
-    set -- dnf -qy install
-  fi
-  DEBIAN_FRONTEND=noninteractive http_proxy="${http_proxy:-$https_proxy}" "$@" wireguard-tools >/dev/null ||
-    echo "Without wireguard-tools, this node cannot encrypt pod traffic"
+# The node works without the program $1 of the package $2, and $3 says what it then lacks.
+install_optional() {
+  command -v "$1" >/dev/null && return
+  (
+    export DEBIAN_FRONTEND=noninteractive http_proxy="${http_proxy:-$https_proxy}"
+    command -v apt-get >/dev/null || exec dnf -qy install "$2"
+    # wireguard-tools recommends a kernel, and a prepared image may have no lists of packages.
+    set -- apt-get -qq -o DPkg::Lock::Timeout=300 install --no-install-recommends "$2"
+    "$@" 2>/dev/null || { apt-get -qq update || true; "$@"; }
+  ) >/dev/null || echo "Without $2, $3"
 }
 
 fetch() {
@@ -93,7 +91,8 @@ main() {
   done
   check_machine
   install_packages
-  install_wireguard
+  install_optional restic restic "this node's volumes get no copies"
+  install_optional wg wireguard-tools "this node cannot encrypt pod traffic"
   set -- join "$endpoint" --server-name "$server_name" --ca-cert-hash "$ca_hash" --no-start "$@"
   unit=/etc/systemd/system/wheelhouse-node.service
   if [ -e /lib/systemd/system/wheelhouse-node.service ]; then
