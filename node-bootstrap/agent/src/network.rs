@@ -204,7 +204,12 @@ pub struct Parts<'a> {
 
 impl Parts<'_> {
     /// Starts them as tasks. Returns the missing features of the IP families that the cluster uses.
-    pub async fn start(&self, holder: Holder, dns_listening: oneshot::Sender<()>, report: watch::Sender<Report>) -> Result<Vec<MissingFeature>, PartError> {
+    pub async fn start(
+        &self,
+        holder: Holder,
+        dns_listening: oneshot::Sender<()>,
+        report: watch::Sender<Report>,
+    ) -> Result<Vec<MissingFeature>, PartError> {
         let components = Components::of(self.layout, self.file);
         let support = components.probe().await.unwrap_or_else(|error| {
             tracing::warn!(error = &error as &dyn std::error::Error, "failed to probe the kernel; loading all network rules");
@@ -298,6 +303,7 @@ impl Parts<'_> {
     fn serve_services(&self, support: KernelSupport, holder: Holder, ranges: watch::Receiver<Vec<Cidr>>) {
         let config = wheelhouse_proxy::Config {
             node_name: self.file.node_name.clone(),
+            cluster: self.file.server_name.split('.').next().unwrap_or_default().to_owned(),
             cluster_cidrs: self.network.pod_cidrs(self.file),
             own_addresses: self.network.dns.iter().copied().collect(),
             health_listen: Some(SocketAddr::from((Ipv4Addr::UNSPECIFIED, HEALTH_PORT))),

@@ -14,7 +14,7 @@ use wheelhouse_net::nft::{self, NftError};
 use wheelhouse_net::{Cidr, Family, Feature, Holder, KernelSupport, Patch, Recheck, Ruleset};
 use wheelhouse_runtime::{Metrics, Stop, Tasks};
 
-use crate::announce::Declared;
+use crate::announce::{Announceable, Declared};
 use crate::facts::{NodeFacts, ServiceFacts, ServiceName, SliceFacts};
 use crate::health::{self, HealthServers, ProxyHealth, Rules};
 use crate::metrics::ProxyMetrics;
@@ -45,6 +45,8 @@ const NODES: Resource = Resource { group: "", version: "v1", plural: "nodes" };
 #[derive(Clone, Debug)]
 pub struct Config {
     pub node_name: String,
+    /// Tells the cluster from others whose nodes share a link.
+    pub cluster: String,
     /// Networks of all pods of the cluster, in CIDR notation: who calls a cluster IP from elsewhere is masqueraded.
     pub cluster_cidrs: Vec<String>,
     /// Service addresses that this node answers at itself, such as DNS.
@@ -102,9 +104,9 @@ pub async fn run(
     }
     let mut events = watch_all(&tasks, &client, &config.node_name, pod_ranges);
     let node = NodeFacts { name: config.node_name, zone: None };
-    let (announced, addresses) = watch::channel(BTreeSet::new());
+    let (announced, addresses) = watch::channel(Announceable::new());
     let (declared, ports) = watch::channel(None);
-    tasks.spawn("announce", announce::run(addresses, ports, config.holder, tasks.stop_signal()));
+    tasks.spawn("announce", announce::run(config.cluster, client.clone(), addresses, ports, config.holder, tasks.stop_signal()));
     let (rewritten, cluster_ips) = watch::channel(BTreeSet::new());
     tasks.spawn_until_stopped("untranslated connections", untranslated::run(cluster_ips));
     let (removed_endpoints, to_clean) = mpsc::channel(half_open::QUEUE);
@@ -171,7 +173,7 @@ struct Proxy {
     /// Whether the kernel holds what the planner committed last.
     is_loaded: bool,
     health: HealthServers,
-    announced: watch::Sender<BTreeSet<IpAddr>>,
+    announced: watch::Sender<Announceable>,
     /// `None` until the Services are listed.
     declared: watch::Sender<Option<Declared>>,
     /// Receives the cluster IPs whenever the whole tables were written.
@@ -221,7 +223,7 @@ impl Proxy {
             }
             if self.is_loaded {
                 announce::publish(&self.declared, Some(self.planner.declared()));
-                announce::publish(&self.announced, if self.is_excluded { BTreeSet::new() } else { self.planner.announceable() });
+                announce::publish(&self.announced, if self.is_excluded { Announceable::new() } else { self.planner.announceable() });
                 self.measured.caught_up();
             }
         }

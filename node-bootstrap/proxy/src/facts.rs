@@ -25,6 +25,15 @@ pub struct ServiceName {
     pub name: String,
 }
 
+/// The control plane has given a Service its load balancer addresses.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Assignment {
+    pub service: ServiceName,
+    pub uid: String,
+    /// In seconds since 1970.
+    pub since: i64,
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Protocol {
     Tcp,
@@ -74,8 +83,8 @@ pub struct ServiceFacts {
     pub external_ips: Vec<IpAddr>,
     /// From `status.loadBalancer`, those alone whose traffic arrives with its destination unchanged.
     pub load_balancer_ips: Vec<IpAddr>,
-    /// Whether the nodes announce these addresses themselves.
-    pub is_announced: bool,
+    /// Set if the nodes announce these addresses themselves.
+    pub assignment: Option<Assignment>,
     /// `spec.loadBalancerSourceRanges` as written; empty allows everybody.
     pub source_ranges: Vec<String>,
     /// Seconds that a client stays with its endpoint.
@@ -129,7 +138,11 @@ impl ServiceFacts {
             cluster_ips,
             external_ips: spec.external_ips.iter().flatten().filter_map(|ip| parse_ip(ip)).collect(),
             load_balancer_ips: if kind == "LoadBalancer" { load_balancer_ips(service) } else { Vec::new() },
-            is_announced: conditions.any(|condition| condition.type_ == ADDRESS_ASSIGNED && condition.status == "True"),
+            assignment: conditions.find(|condition| condition.type_ == ADDRESS_ASSIGNED && condition.status == "True").map(|condition| Assignment {
+                service: Self::name_of(service),
+                uid: service.metadata.uid.clone().unwrap_or_default(),
+                since: condition.last_transition_time.0.as_second(),
+            }),
             source_ranges: if kind == "LoadBalancer" { spec.load_balancer_source_ranges.clone().unwrap_or_default() } else { Vec::new() },
             affinity: (spec.session_affinity.as_deref() == Some("ClientIP")).then(|| {
                 let configured = spec.session_affinity_config.as_ref().and_then(|config| config.client_ip.as_ref()?.timeout_seconds);

@@ -38,7 +38,7 @@ mod untranslated;
 
 pub use announce::Declared;
 pub use driver::{Config, ProxyError, run};
-pub use facts::{NodeFacts, Protocol, ServiceFacts, ServiceName, SliceFacts};
+pub use facts::{Assignment, NodeFacts, Protocol, ServiceFacts, ServiceName, SliceFacts};
 pub use planner::{Commit, Planner, StaleFlow};
 pub use sample::sample_rules;
 

@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use wheelhouse_net::{Family, KernelSupport, Patch, Ruleset};
 
-use crate::announce::Declared;
+use crate::announce::{Announceable, Declared};
 use crate::claims::Claims;
 use crate::facts::{NodeFacts, Protocol, ServiceFacts, ServiceName, SliceFacts};
 use crate::resolve::{ResolvedPort, resolve};
@@ -192,12 +192,13 @@ impl Planner {
     }
 
     /// The load balancer addresses that this node can announce. With the traffic policy Local it needs a ready pod.
-    pub fn announceable(&self) -> BTreeSet<IpAddr> {
+    pub fn announceable(&self) -> Announceable {
         let served = self.services.values().filter_map(|known| {
             let facts = &known.planned.as_ref()?.facts;
-            (facts.is_announced && (!facts.external_local || known.ready_on(&self.node).next().is_some())).then_some(&facts.load_balancer_ips)
+            let assignment = facts.assignment.as_ref().filter(|_| !facts.external_local || known.ready_on(&self.node).next().is_some())?;
+            Some(facts.load_balancer_ips.iter().map(|address| (*address, assignment.clone())))
         });
-        served.flatten().copied().collect()
+        served.flatten().collect()
     }
 
     /// The ports at each external address. Several Services may share one.
@@ -317,7 +318,7 @@ mod tests {
             cluster_ips: vec![IpAddr::from([10, 96, 0, number + 1])],
             external_ips: if has(2) { vec![IpAddr::from([192, 0, 2, 1])] } else { vec![] },
             load_balancer_ips: vec![],
-            is_announced: false,
+            assignment: None,
             source_ranges: vec![],
             affinity: has(4).then_some(60),
             internal_local: has(8),

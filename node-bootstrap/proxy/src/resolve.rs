@@ -128,7 +128,7 @@ mod tests {
             cluster_ips: vec!["10.96.0.5".parse().unwrap()],
             external_ips: vec![],
             load_balancer_ips: vec![],
-            is_announced: false,
+            assignment: None,
             source_ranges: vec![],
             affinity: None,
             internal_local,

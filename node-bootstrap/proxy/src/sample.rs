@@ -26,7 +26,7 @@ pub fn sample_rules(family: Family, features: Features) -> Option<Ruleset> {
             cluster_ips: vec![family.sample_address(id)],
             external_ips: Vec::new(),
             load_balancer_ips: vec![family.sample_address(10 + id)],
-            is_announced: false,
+            assignment: None,
             source_ranges: vec![network.clone()],
             affinity,
             internal_local: false,

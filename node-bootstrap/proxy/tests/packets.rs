@@ -56,8 +56,19 @@ impl World {
         node.ip("route add default via 192.0.2.100");
         outside.ip("route add 10.96.0.0/16 via 192.0.2.1");
         let (holder, pipes) = (Holder::default(), tempfile::tempdir().unwrap());
-        let mut world =
-            Self { node, a, b, outside, api: Api::start(), holder, pipes, metrics: Metrics::default(), kernel, pod_ranges: Default::default(), proxy: None };
+        let mut world = Self {
+            node,
+            a,
+            b,
+            outside,
+            api: Api::start(),
+            holder,
+            pipes,
+            metrics: Metrics::default(),
+            kernel,
+            pod_ranges: Default::default(),
+            proxy: None,
+        };
         world.start_proxy();
         world
     }
@@ -69,6 +80,7 @@ impl World {
         let (client, path, metrics) = (self.api.client.clone(), self.node.path(), self.metrics.clone());
         let config = Config {
             node_name: "n1".into(),
+            cluster: "c-1".into(),
             cluster_cidrs: vec!["10.244.0.0/16".into()],
             own_addresses: BTreeSet::new(),
             health_listen: Some("0.0.0.0:10256".parse().unwrap()),

@@ -14,10 +14,17 @@ mod link;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, RandomState};
 use std::net::{IpAddr, UdpSocket};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use k8s_openapi::api::core::v1::Service;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
+use wheelhouse_base::SystemClock;
+use wheelhouse_client::Client;
+use wheelhouse_client::events::{EventQueue, EventRecorder};
+use wheelhouse_kinds::plan::{EventNote, EventType};
 use wheelhouse_net::nft::NftError;
 use wheelhouse_net::{Family, Holder, Recheck};
 use wheelhouse_runtime::Stop;
@@ -26,6 +33,8 @@ use election::Election;
 pub use guard::Declared;
 use guard::Guard;
 use link::{Link, Placement};
+
+use crate::facts::Assignment;
 
 const HEARTBEAT: Duration = Duration::from_millis(200);
 /// How often held addresses are renewed: three times per lifetime.
@@ -38,10 +47,22 @@ const MAX_HEARTBEATS_PER_TICK: usize = 4096;
 /// The link of each held address, and when the node last claimed it.
 type Held = BTreeMap<IpAddr, (Link, Instant)>;
 
-pub async fn run(addresses: watch::Receiver<BTreeSet<IpAddr>>, declared: watch::Receiver<Option<Declared>>, holder: Holder, mut stop: Stop) {
+/// The addresses that this node can serve.
+pub type Announceable = BTreeMap<IpAddr, Assignment>;
+
+pub async fn run(
+    cluster: String,
+    client: Client,
+    addresses: watch::Receiver<Announceable>,
+    declared: watch::Receiver<Option<Declared>>,
+    holder: Holder,
+    mut stop: Stop,
+) {
     let (placed, placement) = watch::channel(Placement::new());
     let (won, held) = watch::channel(Held::new());
-    stop.or(async { tokio::join!(locate(addresses, placed), elect(placement, won), configure(held, declared, holder)) }).await;
+    let (events, recording) = EventRecorder::new(client, "kube-proxy", Arc::new(SystemClock)).queue();
+    let electing = elect(&cluster, addresses.clone(), placement, won, &events);
+    stop.or(async { tokio::join!(locate(addresses, placed), electing, configure(held, declared, holder), recording) }).await;
 }
 
 /// Removes the addresses that an agent has left, and then their guard.
@@ -69,10 +90,10 @@ async fn next<T>(input: &mut watch::Receiver<T>, period: Duration, is_idle: bool
     }
 }
 
-async fn locate(mut input: watch::Receiver<BTreeSet<IpAddr>>, output: watch::Sender<Placement>) {
+async fn locate(mut input: watch::Receiver<Announceable>, output: watch::Sender<Placement>) {
     let mut addresses = BTreeSet::new();
     while next(&mut input, RELOCATION, addresses.is_empty()).await {
-        let previous = std::mem::replace(&mut addresses, input.borrow_and_update().clone());
+        let previous = std::mem::replace(&mut addresses, input.borrow_and_update().keys().copied().collect());
         match link::place(&addresses).await {
             Ok(placement) => {
                 for address in addresses.difference(&previous).filter(|address| placement.values().all(|placed| !placed.contains(address))) {
@@ -85,21 +106,30 @@ async fn locate(mut input: watch::Receiver<BTreeSet<IpAddr>>, output: watch::Sen
     }
 }
 
-async fn elect(mut input: watch::Receiver<Placement>, output: watch::Sender<Held>) {
+async fn elect(
+    cluster: &str,
+    assigned: watch::Receiver<Announceable>,
+    mut input: watch::Receiver<Placement>,
+    output: watch::Sender<Held>,
+    events: &EventQueue,
+) {
     let id = RandomState::new().hash_one(std::process::id());
     let mut links: BTreeMap<Link, (UdpSocket, Election)> = BTreeMap::new();
     while next(&mut input, HEARTBEAT, links.is_empty()).await {
-        let placement = input.borrow_and_update();
+        let (placement, assigned) = (input.borrow_and_update(), assigned.borrow());
         links.retain(|link, _| placement.contains_key(link));
         let mut held = Held::new();
         for (link, addresses) in placement.iter() {
             if !links.contains_key(link) {
                 let socket =
                     link.heartbeat_socket().inspect_err(|error| tracing::warn!(link = link.name, %error, "failed to open the heartbeat port"));
-                links.extend(socket.map(|socket| (link.clone(), (socket, Election::new(id)))));
+                links.extend(socket.map(|socket| (link.clone(), (socket, Election::new(id, cluster)))));
             }
             if let Some((socket, election)) = links.get_mut(link) {
-                exchange(socket, election, addresses);
+                let candidates = addresses.iter().filter_map(|address| Some((*address, assigned.get(address)?.since))).collect();
+                for address in exchange(socket, election, &candidates) {
+                    assigned.get(&address).into_iter().for_each(|assignment| events.push(conflict(address, assignment)));
+                }
                 held.extend(election.held().map(|(address, claimed)| (address, (link.clone(), claimed))));
             }
         }
@@ -107,17 +137,27 @@ async fn elect(mut input: watch::Receiver<Placement>, output: watch::Sender<Held
     }
 }
 
-fn exchange(socket: &UdpSocket, election: &mut Election, addresses: &BTreeSet<IpAddr>) {
+fn conflict(address: IpAddr, Assignment { service, uid, .. }: &Assignment) -> EventNote {
+    tracing::warn!(%address, "not announcing a load balancer address that another cluster had first");
+    let about =
+        ObjectMeta { namespace: Some(service.namespace.clone()), name: Some(service.name.clone()), uid: Some(uid.clone()), ..ObjectMeta::default() };
+    let message = format!("Another cluster on the nodes' network had {address} first, and gets its traffic. Give this cluster other addresses.");
+    EventNote::about::<Service>(&about, EventType::Warning, "AddressConflict", message)
+}
+
+/// Returns the addresses that have just turned out to be another cluster's.
+fn exchange(socket: &UdpSocket, election: &mut Election, addresses: &BTreeMap<IpAddr, i64>) -> Vec<IpAddr> {
     let now = Instant::now();
-    let mut buffer = [0; 1500];
+    let (mut buffer, mut lost) = ([0; 1500], Vec::new());
     for _ in 0..MAX_HEARTBEATS_PER_TICK {
         let Ok(length) = socket.recv(&mut buffer) else { break };
-        election.receive(&buffer[..length], now);
+        lost.extend(election.receive(&buffer[..length], now));
     }
     for heartbeat in election.tick(addresses, now) {
         // If the link is down, the missing heartbeat is the right signal.
         let _ = socket.send_to(&heartbeat, link::HEARTBEATS);
     }
+    lost
 }
 
 /// An address is guarded from before it is added until the kernel no longer has it. An earlier agent's guard stays until the Services are listed.

@@ -189,12 +189,14 @@ fn update_status(service: &Service, outcome: Option<Outcome>, now: Timestamp, pl
     let old = condition(service);
     let new = outcome.as_ref().map(|outcome| {
         let status = if outcome.addresses.is_empty() { "False" } else { "True" };
+        // Of two clusters with one address, the nodes let the one that has had it longer announce it.
+        let is_same = |old: &&Condition| old.status == status && ingress_ips(service).next() == outcome.addresses.first().copied();
         Condition {
             type_: CONDITION.to_owned(),
             status: status.to_owned(),
             reason: if outcome.problem.is_some() { "SyncLoadBalancerFailed" } else { "EnsuredLoadBalancer" }.to_owned(),
             message: outcome.problem.clone().unwrap_or_else(|| "Ensured load balancer".to_owned()),
-            last_transition_time: old.filter(|old| old.status == status).map_or_else(|| api_time(now), |old| old.last_transition_time.clone()),
+            last_transition_time: old.filter(is_same).map_or_else(|| api_time(now), |old| old.last_transition_time.clone()),
             observed_generation: None,
         }
     });
