@@ -144,12 +144,21 @@ pub(crate) async fn stored(caller: &Caller) -> Result<Vec<Cluster>, Problem> {
 
 /// `GET /v1/clusters`
 pub async fn list(State(app): State<App>, caller: Caller, Query(query): Query<Page>) -> Result<Json<Items<PublicCluster>>, Problem> {
-    all(&app, &caller, &query).await.map(Json)
+    let mut listed = all(&app, &caller, &query).await?;
+    backups::clone::name_sources(&caller, &mut listed.items).await;
+    Ok(Json(listed))
 }
 
 /// `GET /v1/clusters/{name}`
 pub async fn get(app: State<App>, caller: Caller, name: Path<String>, wait: Query<Wait>) -> Result<Json<PublicCluster>, Problem> {
-    Ok(Json(public(&app, &wait.read(&caller.clusters(), "cluster", &name).await?)))
+    Ok(Json(described(&app, &caller, &wait.read(&caller.clusters(), "cluster", &name).await?).await))
+}
+
+/// [`public`], with the name of a clone's source.
+pub(crate) async fn described(app: &App, caller: &Caller, cluster: &Cluster) -> PublicCluster {
+    let mut shown = public(app, cluster);
+    backups::clone::name_sources(caller, std::slice::from_mut(&mut shown)).await;
+    shown
 }
 
 /// The caller's cluster of that name. One that the caller has no role on is not found.
@@ -309,5 +318,6 @@ pub fn public(app: &App, cluster: &Cluster) -> PublicCluster {
         resource_version: cluster.metadata.resource_version.clone(),
         expires_at: cluster.expires_at().filter(|_| !cluster.spec.deletion_protection).map(rfc3339),
         auto_upgraded_from: cluster.declared_version().map(|minor| minor.to_string()),
+        cloned_from: backups::clone::origin(cluster),
     }
 }

@@ -88,6 +88,7 @@ const ROUTES: &[(&str, &str, &str, Stranger)] = &[
     ("post", "/v1/clusters/{name}/upgrade", r#"{"force":true}"#, NotFound),
     ("post", "/v1/clusters/{name}/rollback", r#"{"dryRun":true}"#, NotFound),
     ("post", "/v1/clusters/{name}/issuer/rotate", "", NotFound),
+    ("get", "/v1/clusters/{name}/release", "", NotFound),
     ("post", "/v1/clusters/{name}/release", "", NotFound),
     ("get", "/v1/deleted-clusters", "", OwnOnly(200)),
     ("post", "/v1/deleted-clusters/{id}/undelete", r#"{"name":"taken"}"#, NotFound),

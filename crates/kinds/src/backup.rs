@@ -10,6 +10,7 @@ use wheelhouse_schema::Minor;
 
 use crate::framework::backup::remove;
 pub use crate::framework::backup::{Backup, Meaning, Rank};
+use crate::framework::external_addresses::forget;
 use crate::reconciler::group_of;
 use crate::registry::Registry;
 
@@ -17,6 +18,16 @@ const CUSTOM: Backup = Backup::intent(Rank::Custom);
 
 /// The CSI snapshotter's custom resource stands for storage, as a PersistentVolume does.
 const SNAPSHOT_CONTENT: Backup = Backup::new(Meaning::External, Rank::Custom).portable_by(reserve_snapshot);
+
+const ADDRESS_POOL: Backup = Backup::new(Meaning::AddressPool, Rank::Custom);
+
+/// The custom resources that are not plain intent: group, plural, kind and rules.
+const KNOWN: [(&str, &str, &str, Backup); 4] = [
+    ("snapshot.storage.k8s.io", "volumesnapshotcontents", "VolumeSnapshotContent", SNAPSHOT_CONTENT),
+    ("metallb.io", "ipaddresspools", "IPAddressPool", ADDRESS_POOL),
+    ("cilium.io", "ciliumloadbalancerippools", "CiliumLoadBalancerIPPool", ADDRESS_POOL),
+    ("gateway.networking.k8s.io", "gateways", "Gateway", CUSTOM.detached_by(forget).portable_by(forget)),
+];
 
 /// By group and plural, and by group and kind. A plural has no capital letter, so the two cannot collide.
 static RULES: LazyLock<HashMap<(&str, &str), Backup>> = LazyLock::new(|| {
@@ -26,7 +37,7 @@ static RULES: LazyLock<HashMap<(&str, &str), Backup>> = LazyLock::new(|| {
             rules.extend([entry.info().plural, entry.info().kind].map(|name| ((entry.group, name), backup)));
         }
     }
-    rules.extend(["volumesnapshotcontents", "VolumeSnapshotContent"].map(|name| (("snapshot.storage.k8s.io", name), SNAPSHOT_CONTENT)));
+    rules.extend(KNOWN.into_iter().flat_map(|(group, plural, kind, backup)| [((group, plural), backup), ((group, kind), backup)]));
     rules
 });
 
@@ -72,6 +83,54 @@ mod tests {
     fn portable(mut object: Value) -> Value {
         of_object(&object).make_portable.expect("the kind has a hook")(&mut object);
         object
+    }
+
+    fn cloned(mut object: Value) -> Value {
+        of_object(&object).detach.expect("the kind has a hook")(&mut object);
+        object
+    }
+
+    #[test]
+    fn a_clone_and_an_export_have_no_external_address_and_no_pool() {
+        let annotations = json!({"annotations": {"metallb.io/loadBalancerIPs": "192.0.2.7", "team": "a"}});
+        let ingress = json!({"loadBalancer": {"ingress": [{"ip": "192.0.2.7"}]}});
+        for (api_version, kind, spec, status) in [
+            ("v1", "Service", json!({"type": "LoadBalancer", "loadBalancerIP": "192.0.2.7"}), ingress.clone()),
+            ("v1", "Service", json!({"type": "ClusterIP", "externalIPs": ["192.0.2.7"], "externalTrafficPolicy": "Local"}), json!({})),
+            ("networking.k8s.io/v1", "Ingress", json!({}), ingress),
+            (
+                "gateway.networking.k8s.io/v1",
+                "Gateway",
+                json!({"addresses": [{"value": "192.0.2.7"}]}),
+                json!({"addresses": [{"value": "192.0.2.7"}]}),
+            ),
+        ] {
+            let mut original = object(api_version, kind, "shop/web", annotations.clone());
+            (original["spec"], original["status"]) = (spec, status);
+            for copy in [cloned(original.clone()), portable(original)].map(|copy| copy.to_string()) {
+                assert!(!copy.contains("192.0.2.7") && !copy.contains("Local") && copy.contains("team"), "{copy}");
+            }
+        }
+        for (api_version, kind, path) in [("v1", "ConfigMap", "kube-system/wheelhouse-load-balancer"), ("metallb.io/v1beta1", "IPAddressPool", "a/b")]
+        {
+            let pool = meaning(&object(api_version, kind, path, json!({})));
+            assert!(!pool.is_cloned() && pool.is_rewound() && pool.is_restored_alone(), "{kind}");
+        }
+    }
+
+    #[test]
+    fn a_clone_suspends_and_labels_only_the_jobs_that_would_run() {
+        let done = json!({"conditions": [{"type": "Complete", "status": "True"}]});
+        for (kind, was_suspended, status, expected) in [
+            ("CronJob", false, json!({}), [true, true]),
+            ("CronJob", true, json!({}), [true, false]),
+            ("Job", false, json!({"active": 1}), [true, true]),
+            ("Job", false, done, [false, false]),
+        ] {
+            let clone = cloned(json!({"apiVersion": "batch/v1", "kind": kind, "metadata": {}, "spec": {"suspend": was_suspended}, "status": status}));
+            let is_labelled = !clone["metadata"]["labels"][crate::batch::SUSPENDED_BY_CLONE].is_null();
+            assert_eq!([clone["spec"]["suspend"] == true, is_labelled], expected, "{clone}");
+        }
     }
 
     #[test]

@@ -13,6 +13,7 @@ use wheelhouse_tenant_types::{
     SignUp, Tenant, UndeleteRequest, UndoRequest, UpgradeRequest, UpgradeResult, Versions,
 };
 use wheelhouse_tenant_types::{CopyVolumesRequest, ExtendRequest, Maintenance, NetworkPaths, RestoreVolumesRequest, VolumeBackups, VolumeCopies};
+use wheelhouse_tenant_types::{ReleasePlan, ReleaseRequest};
 
 use crate::url::item;
 use crate::{Api, ApiError, Download, Reply};
@@ -277,8 +278,12 @@ impl Api {
         self.create(&of_cluster(cluster, "/restore")?, request).await
     }
 
-    pub async fn release(&self, cluster: &str) -> One<Cluster> {
-        self.create(&of_cluster(cluster, "/release")?, &json!({})).await
+    pub async fn release_plan(&self, cluster: &str) -> One<ReleasePlan> {
+        self.read(&of_cluster(cluster, "/release")?).await
+    }
+
+    pub async fn release(&self, cluster: &str, request: &ReleaseRequest) -> One<Cluster> {
+        self.create(&of_cluster(cluster, "/release")?, request).await
     }
 
     pub async fn deleted_clusters(&self) -> All<DeletedCluster> {

@@ -8,7 +8,7 @@ use wheelhouse_kinds::fleet;
 use wheelhouse_kinds::fleet::cluster::backup::RestorePhase;
 use wheelhouse_kinds::fleet::limits::Usage as LimitUsage;
 
-use crate::{Condition, SettingValues, Upgrade, VersionState, foreign};
+use crate::{ClonedFrom, Condition, SettingValues, Upgrade, VersionState, foreign};
 
 /// A cluster to create.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -207,6 +207,10 @@ pub struct Cluster {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub auto_upgraded_from: Option<String>,
+    /// The source of a clone. Absent after an undelete or a recovery.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub cloned_from: Option<ClonedFrom>,
 }
 
 impl Cluster {

@@ -54,6 +54,11 @@ pub fn retentions(conditions: &[Condition]) -> impl Iterator<Item = (&str, &str)
     })
 }
 
+/// Whether a machine of the group has a volume that is not deleted. An entry names such a volume first.
+pub fn holds_claims(group: &NodeGroup) -> bool {
+    entries(&group.conditions, HOLDS_VOLUMES).any(|entry| !entry.split_once(" (").is_some_and(|(_, claims)| claims.starts_with("deleted ")))
+}
+
 /// The items in the message of the condition `kind`.
 pub fn entries<'a>(conditions: &'a [Condition], kind: &'a str) -> impl Iterator<Item = &'a str> {
     conditions.iter().filter(move |condition| condition.type_ == kind).flat_map(|condition| condition.message.split(SEPARATOR))

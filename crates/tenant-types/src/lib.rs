@@ -12,6 +12,7 @@ pub mod agent_offer;
 pub mod agent_protocol;
 mod audit;
 mod backup;
+mod clone;
 mod cluster;
 pub mod consent;
 mod credential;
@@ -56,6 +57,7 @@ pub use backup::{
     Author, Backup, Change, ChangeKind, DeletedCluster, DeletedClusters, Diff, Export, ObjectName, RestoreAction, RestoreObjectsRequest,
     RestoreRequest, RestoredObject, RestoredObjects, UndeleteRequest, UndoRequest,
 };
+pub use clone::{ClonedFrom, ReleaseItem, ReleasePlan, ReleaseRequest};
 pub use cluster::{
     CloneSource, Cluster, ClusterPatch, ClusterRequest, ClusterState, ExtendRequest, Network, NetworkRequest, Restore, Usage, UsageSample, Version,
     Versions,

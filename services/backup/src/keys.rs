@@ -37,6 +37,9 @@ pub struct Founded {
     /// When a rebuilt group took up the state of `from`. Earlier releases did not note it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time: Option<Timestamp>,
+    /// The age of a clone's files.
+    #[serde(default, rename = "oldestCopy", skip_serializing_if = "Option::is_none")]
+    pub oldest_copy: Option<Timestamp>,
 }
 
 impl Founded {

@@ -134,7 +134,7 @@ impl ReplicaBackup {
         ensure!(own.metadata.resource_version.unwrap_or_default().parse::<u64>()? >= of_service, "the service was recovered on other hosts");
 
         let from = keys::read::<Founded>(&self.replica.store.snapshot(), FOUNDED).map_or(Point::default(), |founded| founded.from);
-        let founded = Founded { from, revision: u64::try_from(self.service.clock.now().as_micros())?.max(theirs + 1), time: None };
+        let founded = Founded { from, revision: u64::try_from(self.service.clock.now().as_micros())?.max(theirs + 1), time: None, oldest_copy: None };
         let term = self.replica.store.leadership().borrow().term;
         Ok(Loader { store: &*self.replica.store, fence: Fence { term } }.commit(Txn::default().put(FOUNDED, keys::encode(&founded))).await?)
     }

@@ -4,6 +4,7 @@
 //! credentials as they are. Kubelets then restart nothing without need, and a revoked kubeconfig stays revoked. Each kind says in its strategy what
 //! its objects mean ([`wheelhouse_kinds::backup`]).
 
+mod oldest_copy;
 mod pods;
 #[cfg(test)]
 mod tests;
@@ -23,6 +24,7 @@ use wheelhouse_mvcc::{KeyValue, Snapshot};
 use wheelhouse_objects::resource::ROOT;
 use wheelhouse_objects::stored;
 
+pub use self::oldest_copy::oldest_copy;
 pub(crate) use self::pods::drop_those_on;
 pub use self::volumes::{awaited_copies, fill_claims, note_broken_copies};
 use crate::keys;
@@ -96,9 +98,9 @@ fn replace_withdrawn_tokens(records: &mut Records, present: &Snapshot) -> Option
     (!names.is_empty()).then(|| format!("these token Secrets have a new token, because their old one was deleted: {}{more}", names.join(", ")))
 }
 
-/// Without the original's machines, disks and credentials. The clone's leader publishes its own identity.
+/// Without the original's machines, disks, addresses and credentials. The clone's leader publishes its own identity.
 pub fn clone(past: &Snapshot) -> Records {
-    let entries = copied(past).filter_map(Entry::parse).filter(|entry| entry.meaning.is_rewound());
+    let entries = copied(past).filter_map(Entry::parse).filter(|entry| entry.meaning.is_cloned());
     // Bindings and token Secrets keep their creators.
     let of_objects = ledger::key_of_object(ROOT.as_bytes());
     let creators = copied(past).filter(|record| record.key.starts_with(&of_objects)).map(|record| (record.key.clone(), Record::of(record)));

@@ -59,7 +59,7 @@ impl<'a> ClusterPage<'a> {
 
     /// `body` below the cluster's head, with `tab` selected.
     pub fn shell(&self, tab: &str, body: Markup) -> Shell<'_> {
-        let banner = super::backups::clone::banner(self.token_for(Role::Admin), &self.cluster);
+        let banner = super::backups::release::banner(self.role >= Some(Role::Admin), &self.cluster);
         let body =
             html! { div id="held" { (banner) } (super::maintenance::banner(&self.stored)) (cluster_head_for(self.role, &self.cluster, tab)) (body) };
         let live = Some(format!("/live/clusters/{}", self.cluster.name));

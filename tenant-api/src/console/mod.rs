@@ -113,7 +113,7 @@ pub fn router() -> Router<App> {
         .route("/clusters/{name}/volume-copies", Cluster(Admin), get(backups::volumes::history))
         .route("/clusters/{name}/backup-volumes", Cluster(Admin), post(backups::volumes::copy))
         .route("/clusters/{name}/clone", Cluster(Admin), get(backups::clone::page).post(backups::clone::submit))
-        .route("/clusters/{name}/release", Cluster(Admin), post(backups::clone::release))
+        .route("/clusters/{name}/release", Cluster(Admin), get(backups::release::page).post(backups::release::submit))
         .route("/deleted-clusters", Somewhere(Viewer), get(backups::deleted::list))
         .route("/undelete", Somewhere(Admin), get(backups::deleted::page).post(backups::deleted::submit))
         .route("/clusters/{name}/nodes", Cluster(Viewer), get(nodes::page))

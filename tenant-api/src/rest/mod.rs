@@ -13,7 +13,7 @@ use wheelhouse_tenant_types::{AuditPage, Diff, DiffQuery, Export, ExportQuery, I
 use self::route::{Route, delete, get, patch, post, put};
 use crate::accounts::{identity_providers, members};
 use crate::auth::permission::Need::{Account, Any, Cluster, Open, Somewhere};
-use crate::clusters::backups::{clone, deleted, past, restore, volumes};
+use crate::clusters::backups::{deleted, past, release, restore, volumes};
 use crate::clusters::{self, cluster_settings, import, upgrades, usage};
 use crate::credentials::{cluster_tokens, logins, revocation};
 use crate::logs::{audit, audit_policy, destinations};
@@ -126,8 +126,9 @@ pub(crate) fn all() -> Vec<Route> {
         post("/v1/clusters/{name}/backup/restore-volumes", 200, volumes::restore).named("restoreVolumes", "Restore objects with their claims' files")
             .response::<RestoredObjects>().creates_nothing().needs(Cluster(Admin)),
         post("/v1/clusters/{name}/restore", 202, restore::post).named("restoreCluster", "Restore a cluster in place").needs(Cluster(Admin)),
-        post("/v1/clusters/{name}/release", 200, clone::release).named("releaseCluster", "Let a held cluster act outside itself").creates_nothing()
-            .needs(Cluster(Admin)),
+        get("/v1/clusters/{name}/release", release::get).named("getReleasePlan", "List what a release starts").needs(Cluster(Admin)),
+        post("/v1/clusters/{name}/release", 200, release::post).named("releaseCluster", "Let a held cluster act outside itself").creates_nothing()
+            .body_is_optional().needs(Cluster(Admin)),
         get("/v1/deleted-clusters", deleted::list).named("listDeletedClusters", "List the clusters that can be undeleted").needs(Somewhere(Viewer)),
         post("/v1/deleted-clusters/{id}/undelete", 202, deleted::undelete).named("undeleteCluster", "Undelete a cluster").body_is_optional()
             .needs(Somewhere(Admin)),

@@ -131,6 +131,8 @@ fn clone_is_held_until_released(owner: &Owner, blue: &str) {
 
     assert_eq!(owner.console.submit("/clusters/shop/clone", &[("name", "trial"), ("from.at", "latest")]).status, 303);
     assert!(owner.console.get("/clusters/trial/settings").body.contains("This cluster is held"));
+    assert!(owner.console.get("/clusters/copy/release").body.contains("The cluster has no workloads"));
+    assert!(owner.console.get("/clusters/copy/backups").body.contains("<dt>Cloned from</dt><dd>shop</dd>"));
     assert_eq!(owner.console.submit("/clusters/trial/release", &[]).status, 303);
     assert!(!owner.console.get("/clusters/trial/settings").body.contains("This cluster is held"));
 }

@@ -5,6 +5,7 @@
 //! | `Intent` | Restored | Copied | Restored | Yes | Yes |
 //! | `Generated` | Restored | Copied | Restored | If its kind is named | Yes |
 //! | `Allocation` | Restored | Copied | | If its kind is named | Yes |
+//! | `AddressPool` | Restored | | Restored | | Yes |
 //! | `External` | Kept | | Restored | Yes | Yes |
 //! | `Observation`, `FollowsPod` | Kept | | | If its kind is named | Yes |
 //! | `Identity`, `Credential` | Kept | | | | |
@@ -24,6 +25,8 @@ pub enum Meaning {
     Generated,
     /// The API server writes it together with intent: the address of a Service.
     Allocation,
+    /// A user asked for it, and it claims addresses in the network around the cluster. A second cluster would take their traffic.
+    AddressPool,
     /// A user asked for it, and it stands for something that a backup does not hold: a process, a disk.
     External,
     /// It reports on the present, so an old one is wrong.
@@ -61,7 +64,7 @@ pub struct Backup {
     pub rank: Rank,
     exception: Option<fn(&ObjectMeta) -> Option<Meaning>>,
     in_use: Option<fn(&Value) -> bool>,
-    /// Removes what ties an object to the nodes, disks and keys of its cluster.
+    /// Removes what ties an object to the nodes, disks, addresses and keys of its cluster, and suspends work that its cluster does already.
     pub detach: Option<fn(&mut Value)>,
     /// Removes what would keep `kubectl apply` from creating a working copy, above all the uids of other objects.
     pub make_portable: Option<fn(&mut Value)>,
@@ -151,19 +154,23 @@ impl Backup {
 }
 
 impl Meaning {
-    /// Whether a restore in place takes it from the past, and a clone copies it.
+    /// Whether a restore in place takes it from the past.
     pub fn is_rewound(self) -> bool {
+        self.is_cloned() || self == Self::AddressPool
+    }
+
+    pub fn is_cloned(self) -> bool {
         matches!(self, Self::Intent | Self::Generated | Self::Allocation)
     }
 
     /// Whether a restore of objects writes it.
     pub fn is_restored_alone(self) -> bool {
-        matches!(self, Self::Intent | Self::Generated | Self::External)
+        matches!(self, Self::Intent | Self::Generated | Self::AddressPool | Self::External)
     }
 
     /// Whether no controller would create it again.
     pub fn is_requested(self) -> bool {
-        matches!(self, Self::Intent | Self::External)
+        matches!(self, Self::Intent | Self::AddressPool | Self::External)
     }
 
     /// Whether it would be wrong, or do harm, in any other cluster.

@@ -16,6 +16,7 @@ pub mod deletion;
 pub mod dependency;
 pub(crate) mod domain_names;
 pub mod entry;
+pub mod external_addresses;
 pub mod follower;
 pub(crate) mod gates;
 pub mod import;

@@ -6,8 +6,9 @@ use tokio::time::sleep;
 use wheelhouse_archive::{Archive, Bucket, Recalled, Selection};
 use wheelhouse_base::{Moment, Point, Revision, Timestamp};
 use wheelhouse_kinds::fleet::annotations::UNDELETED;
-use wheelhouse_kinds::fleet::cluster::backup::{Origin, OriginKind};
+use wheelhouse_kinds::fleet::cluster::backup::{Origin, OriginKind, RestoreStatus};
 use wheelhouse_kinds::fleet::cluster::settings::table::FILL_VOLUMES;
+use wheelhouse_kinds::time::api_time;
 use wheelhouse_maintenance::backup::RecallError;
 use wheelhouse_mvcc::{Command, Txn};
 use wheelhouse_schema::Minor;
@@ -48,7 +49,8 @@ impl Restorer<'_> {
         if self.replica.id.cluster.is_system() {
             recover::remove_seed(&self.backup.service.data_dir);
         }
-        self.report(Ending::Restored { target: founded.from, message: String::new() }.status(&id));
+        let status = Ending::Restored { target: founded.from, message: String::new() }.status(&id);
+        self.report(RestoreStatus { oldest_copy: founded.oldest_copy.map(api_time), ..status });
         done.is_none()
     }
 
@@ -57,7 +59,7 @@ impl Restorer<'_> {
         let begun = if let Some(Marker::Founding { founded }) = keys::read(&self.state(), FROZEN) { Some(founded) } else { None };
         let moment = begun.map_or(origin.at, |founded| Moment::Revision(founded.from.revision));
         let mut delay = Delay::new();
-        let (from, minor, wanted) = loop {
+        let (from, minor, wanted, oldest_copy) = loop {
             let error = match self.read_origin(origin, moment).await {
                 Ok(read) => break read,
                 Err(error) => error,
@@ -92,7 +94,7 @@ impl Restorer<'_> {
         }
         let _unlimited = self.lift_quota();
         let founded = begun.unwrap_or(if origin.kind == OriginKind::Clone {
-            Founded { from, revision: 0, time: None }
+            Founded { from, revision: 0, time: None, oldest_copy }
         } else {
             rebuilt(from, self.backup.service.clock.now())
         });
@@ -116,7 +118,7 @@ impl Restorer<'_> {
         founded
     }
 
-    async fn read_origin(&self, origin: &Origin, moment: Moment) -> Result<(Point, Minor, Records), RecallError> {
+    async fn read_origin(&self, origin: &Origin, moment: Moment) -> Result<(Point, Minor, Records, Option<Timestamp>), RecallError> {
         check_not_future(moment, self.backup.service.clock.now())?;
         let archive = match origin.source.as_ref().filter(|source| **source != self.replica.id.cluster) {
             None => self.own_archive()?,
@@ -143,7 +145,8 @@ impl Restorer<'_> {
         if origin.kind == OriginKind::Clone {
             self.check_quota(&wanted).map_err(|error| RecallError::TooLarge(error.to_string()))?;
         }
-        Ok((point, minor, wanted))
+        let oldest_copy = self.replica.server.cpu().compute("archive", || rules::oldest_copy(&wanted, &state)).await;
+        Ok((point, minor, wanted, oldest_copy))
     }
 
     /// The system cluster starts from the state that `init --recover` prepared.
@@ -160,7 +163,7 @@ impl Restorer<'_> {
 /// microsecond.
 fn rebuilt(from: Point, now: Timestamp) -> Founded {
     let revision = u64::try_from(now.as_micros()).unwrap_or(0).max(from.revision + UNARCHIVED_REVISIONS);
-    Founded { from, revision, time: Some(now) }
+    Founded { from, revision, time: Some(now), oldest_copy: None }
 }
 
 fn no_archive() -> RecallError {

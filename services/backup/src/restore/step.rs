@@ -179,7 +179,7 @@ impl Ending {
 }
 
 pub fn running(id: &str, restored: Option<Point>, message: String) -> RestoreStatus {
-    RestoreStatus { id: id.to_owned(), phase: RestorePhase::Running, restored, message }
+    RestoreStatus { id: id.to_owned(), phase: RestorePhase::Running, restored, message, oldest_copy: None }
 }
 
 fn summarize(warnings: &[String]) -> String {

@@ -204,7 +204,7 @@ async fn clone_reads_its_sources_copies_up_to_its_moment_and_no_other_cluster_re
     source.publish_keys(&world).await;
 
     let clone = Cluster::new(&world, 2, Some(Origin::clone_of(first.cluster.clone(), Moment::Latest))).await;
-    let founded = Founded { from: Point { revision, ..Point::default() }, revision: 0, time: None };
+    let founded = Founded { from: Point { revision, ..Point::default() }, revision: 0, time: None, oldest_copy: None };
     clone.group.commit(Txn::default().put(FOUNDED, keys::encode(&founded))).await;
     assert_eq!(clone.backup.volumes.find(&first).await.unwrap().0.id, first);
     assert!(clone.backup.volumes.find(&later).await.unwrap_err().to_string().contains("newer than the moment"));

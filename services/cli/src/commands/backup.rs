@@ -1,6 +1,7 @@
 //! The `wheelhouse cluster` commands that read or restore a cluster's past.
 
 pub mod args;
+mod clone;
 pub mod deleted;
 mod diff;
 mod export;
@@ -40,10 +41,7 @@ pub async fn run(api: &Api, output: Output, command: Command) -> Result<(), CliE
         Command::Export(args) => return export::run(api, output, args).await,
         Command::Diff(args) => return diff::run(api, output, args).await,
         Command::Undelete(args) => return deleted::undelete(api, output, args).await,
-        Command::Release(ClusterName { name }) => {
-            let cluster = api.release(&name).await?;
-            output::result(output, &cluster, &format!("Cluster {name} is released."));
-        }
+        Command::Release(args) => return clone::release(api, output, args).await,
         Command::Protect(ClusterName { name }) => {
             let cluster = api.patch_cluster(&name, &ClusterPatch { deletion_protection: Some(true), ..ClusterPatch::default() }).await?;
             output::result(output, &cluster, &format!("Cluster {name} is protected from deletion."));
@@ -59,21 +57,26 @@ pub async fn run(api: &Api, output: Output, command: Command) -> Result<(), CliE
 /// Prints the cluster, and says how to release it if it is held.
 pub fn show_new(output: Output, cluster: &Reply<Cluster>) {
     show(output, cluster);
+    clone::source(cluster).iter().for_each(|line| output::hint(line));
     if cluster.held {
         output::hint(&held_note(cluster));
     }
 }
 
-/// The lines that `cluster get` prints about the hold, deletion protection and the last restore.
+/// The lines that `cluster get` prints about the source, the hold, deletion protection and the last restore.
 pub fn summary(cluster: &Cluster) -> String {
     let protection = if cluster.deletion_protection { "on" } else { "off" };
     let mut lines = vec![format!("Deletion protection: {protection}")];
+    lines.extend(clone::source(cluster));
     lines.extend(cluster.held.then(|| held_note(cluster)));
-    lines.extend(cluster.restore.as_ref().map(|restore| match restore.phase {
-        RestorePhase::Succeeded => format!("Restored to: {}", restore.restored.map_or_else(|| "-".to_owned(), describe_point)),
-        RestorePhase::Failed => format!("Last restore failed: {}", restore.message),
-        RestorePhase::Running => format!("Restore: {}", activity(cluster)),
-    }));
+    let is_dated = cluster.cloned_from.as_ref().is_some_and(|from| from.objects_as_of.is_some());
+    lines.extend(cluster.restore.as_ref().filter(|restore| !is_dated || restore.phase != RestorePhase::Succeeded).map(
+        |restore| match restore.phase {
+            RestorePhase::Succeeded => format!("Restored to: {}", restore.restored.map_or_else(|| "-".to_owned(), describe_point)),
+            RestorePhase::Failed => format!("Last restore failed: {}", restore.message),
+            RestorePhase::Running => format!("Restore: {}", activity(cluster)),
+        },
+    ));
     printable_lines(&lines.join("\n")) + "\n"
 }
 

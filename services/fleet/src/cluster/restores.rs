@@ -20,7 +20,7 @@ pub const OWN_BUCKET: &str = "the bucket in Secret kube-system/wheelhouse-backup
 pub fn restore_patch(status: Option<&RestoreStatus>) -> Value {
     status.map_or(Value::Null, |status| {
         let message = Some(&status.message).filter(|message| !message.is_empty());
-        json!({"id": status.id, "phase": status.phase, "restored": status.restored, "message": message})
+        json!({"id": status.id, "phase": status.phase, "restored": status.restored, "message": message, "oldestCopy": status.oldest_copy})
     })
 }
 

@@ -1,18 +1,18 @@
 //! Clones: new clusters whose first state is a moment of another cluster of the same account.
 
-use axum::Json;
-use axum::extract::{Path, State};
-use serde_json::json;
+use std::collections::BTreeMap;
+
 use wheelhouse_base::Moment;
 use wheelhouse_kinds::fleet::cluster::ClusterSpec;
-use wheelhouse_kinds::fleet::cluster::backup::Origin;
+use wheelhouse_kinds::fleet::cluster::backup::{Origin, OriginKind};
 use wheelhouse_kinds::fleet::cluster::settings::table::{ADDITIONAL_POD_CIDRS, CLONE_TARGETS};
 use wheelhouse_kinds::fleet::{Cluster, Grant, Role};
-use wheelhouse_tenant_types::{CloneSource, Cluster as PublicCluster, ClusterRequest, NetworkRequest, SettingValues, parse};
+use wheelhouse_meta::time::rfc3339;
+use wheelhouse_tenant_types::{CloneSource, ClonedFrom, Cluster as PublicCluster, ClusterRequest, NetworkRequest, SettingValues, parse};
 
-use super::{past_moment, require_archive, require_not_deleting, require_on_both};
+use super::{deleted, past_moment, require_archive, require_not_deleting, require_on_both};
 use crate::auth::Caller;
-use crate::clusters::{self, allowed_addresses, cluster_settings, find, issuer, public};
+use crate::clusters::{self, allowed_addresses, cluster_settings, find, issuer};
 use crate::idempotency::Idempotency;
 use crate::problem::Problem;
 use crate::state::App;
@@ -107,19 +107,37 @@ fn spec(source: &Cluster, at: Moment, request: &ClusterRequest) -> Result<Cluste
     })
 }
 
-/// Lets a held cluster act outside itself. A cluster that is not held stays as it is.
-pub async fn lift_hold(caller: &Caller, name: &str) -> Result<Cluster, Problem> {
-    clusters::patch_spec(caller, name, json!({"held": false})).await
+/// Where a clone comes from, without the source's name.
+pub(in crate::clusters) fn origin(cluster: &Cluster) -> Option<ClonedFrom> {
+    let origin = cluster.spec.origin.as_ref().filter(|origin| origin.kind == OriginKind::Clone)?;
+    let loaded = cluster.status.as_ref().and_then(|status| status.restore.as_ref()).filter(|restore| restore.id == origin.id());
+    Some(ClonedFrom {
+        id: origin.source.as_ref()?.to_string(),
+        cluster: None,
+        objects_as_of: loaded.and_then(|loaded| loaded.restored).map(|point| rfc3339(point.time)),
+        volumes_as_of: loaded.and_then(|loaded| loaded.oldest_copy.as_ref()).map(|time| time.0.to_string()),
+    })
 }
 
-/// `POST /v1/clusters/{name}/release`
-pub async fn release(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<Json<PublicCluster>, Problem> {
-    Ok(Json(public(&app, &lift_hold(&caller, &name).await?)))
+/// Gives the clones among `shown` the present names of their sources. After a failed read they keep the IDs.
+pub(crate) async fn name_sources(caller: &Caller, shown: &mut [PublicCluster]) {
+    let mut sources: Vec<&mut ClonedFrom> = shown.iter_mut().filter_map(|cluster| cluster.cloned_from.as_mut()).collect();
+    if sources.is_empty() {
+        return;
+    }
+    let existing = clusters::stored(caller).await.unwrap_or_default();
+    let mut names: BTreeMap<String, String> = existing.iter().map(|cluster| (cluster.cluster_id().to_string(), cluster.name().to_owned())).collect();
+    if sources.iter().any(|source| !names.contains_key(&source.id)) {
+        for deleted in deleted::stored(caller).await.unwrap_or_default() {
+            names.entry(deleted.id.to_string()).or_insert(deleted.name);
+        }
+    }
+    sources.iter_mut().for_each(|source| source.cluster = names.get(&source.id).cloned());
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::Value;
+    use serde_json::{Value, json};
 
     use super::*;
 

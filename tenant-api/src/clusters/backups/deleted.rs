@@ -136,7 +136,7 @@ async fn already_undeleted(caller: &Caller, id: &ClusterId, idempotency: &Idempo
     made.map(Some).ok_or_else(|| Problem::conflict(format!("cluster {id} is not deleted; its name is {:?}", cluster.name())))
 }
 
-async fn stored(caller: &Caller) -> Result<Vec<DeletedCluster>, Problem> {
+pub(super) async fn stored(caller: &Caller) -> Result<Vec<DeletedCluster>, Problem> {
     let options = ListOptions { label_selector: DELETED_LABEL.to_owned(), ..ListOptions::default() };
     let records: Vec<ConfigMap> = records(caller).items(&options).await.map_err(|error| Problem::from_client(WHAT, "", &error))?;
     Ok(records.iter().filter_map(DeletedCluster::read).collect())

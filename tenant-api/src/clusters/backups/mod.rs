@@ -13,6 +13,7 @@ pub mod clone;
 pub mod deleted;
 pub mod past;
 pub mod relay;
+pub mod release;
 pub mod restore;
 pub mod volumes;
 

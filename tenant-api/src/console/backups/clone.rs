@@ -1,21 +1,19 @@
-//! Cloning a cluster, and releasing the clone.
+//! Cloning a cluster, and the source of a clone.
 
 use axum::extract::Path;
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
-use wheelhouse_tenant_types::{CloneSource, Cluster as PublicCluster, ClusterRequest};
+use wheelhouse_tenant_types::{CloneSource, ClonedFrom, Cluster as PublicCluster, ClusterRequest};
 
 use super::form_page;
 use super::moment::{Choice, Picker};
 use crate::clusters;
-use crate::clusters::backups::clone;
 use crate::console::form::Submitted;
 use crate::console::frame::ClusterPage;
 use crate::console::named_settings::{self, Typed};
-use crate::console::parts::{hidden, name_field, trouble};
+use crate::console::parts::{hidden, name_field, time, trouble};
 use crate::console::session::Session;
-use crate::console::sign_in::Nothing;
 use crate::problem::Problem;
 
 #[derive(Default, Deserialize)]
@@ -34,7 +32,7 @@ fn view(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fields, 
     html! {
         form.card.form method="post" action={ "/clusters/" (cluster.name) "/clone" } {
             h2 { "Clone " (cluster.name) }
-            p { "The clone gets its own keys, and none of this cluster's nodes, volumes or credentials. It is held until you release it." }
+            p { "The clone gets its own keys, and none of this cluster's nodes, volumes, external addresses or credentials. It is held until you release it." }
             p { "A claim whose volume has been copied gets the files of its last copy before that moment, once the clone has a node." }
             (hidden(token))
             (trouble(problem, &["name", "from.at"]))
@@ -47,14 +45,13 @@ fn view(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fields, 
     }
 }
 
-/// Shown above every page of a held cluster. Only with a `token` does it offer the release.
-pub fn banner(token: Option<&str>, cluster: &PublicCluster) -> Markup {
+/// Where a clone comes from, and how old its data is.
+pub fn source(source: &ClonedFrom) -> Markup {
     html! {
-        @if cluster.held {
-            form.held method="post" action={ "/clusters/" (cluster.name) "/release" } {
-                p { b { "This cluster is held." } " It schedules no pods, starts no Jobs and calls no webhooks until you release it." }
-                @if let Some(token) = token { (hidden(token)) button.small type="submit" { "Release" span.unseen { " " (cluster.name) } } }
-            }
+        dl.facts {
+            dt { "Cloned from" } dd { (source.source()) }
+            @if let Some(at) = &source.objects_as_of { dt { "Objects as of" } dd { (time(at)) } }
+            @if let Some(at) = &source.volumes_as_of { dt { "Oldest copy of a volume" } dd { (time(at)) } }
         }
     }
 }
@@ -77,9 +74,4 @@ pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Fields>) 
         Ok(clone) => Redirect::to(&format!("/clusters/{}/backups", clone.name())).into_response(),
         Err(problem) => form_page(&page, view, &fields, Some(&problem)).await,
     })
-}
-
-pub async fn release(Path(name): Path<String>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
-    let cluster = clone::lift_hold(&form.holder.caller, &name).await?;
-    Ok(Redirect::to(&format!("/clusters/{}/backups?done=released", cluster.name())))
 }

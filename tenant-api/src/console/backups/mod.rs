@@ -6,6 +6,7 @@ pub mod clone;
 pub mod deleted;
 mod moment;
 pub mod namespace;
+pub mod release;
 pub mod restore;
 pub mod volumes;
 
@@ -36,8 +37,9 @@ const ACTIONS: [(&str, &str, &str); 3] = [
 ];
 
 pub async fn page(session: Session, Path(name): Path<String>, Query(after): Query<Done>) -> Result<Response, Problem> {
-    let page = ClusterPage::find(&session, &name).await?;
+    let mut page = ClusterPage::find(&session, &name).await?;
     let Session { app, caller, .. } = &session;
+    page.cluster = crate::clusters::described(app, caller, &page.stored).await;
     let (status, copies) =
         tokio::join!(past::status(app, caller, &page.stored), crate::clusters::backups::volumes::status(app, caller, &page.stored));
     let token = (page.role >= Some(Role::Admin)).then_some(page.account.token.as_str());
@@ -60,6 +62,7 @@ fn view(cluster: &PublicCluster, status: &Result<Backup, Problem>, copies: &Resu
     html! {
         div id="restore" role="status" { (progress(cluster)) }
         div id="backups" data-refresh="10" {
+            @if let Some(source) = &cluster.cloned_from { (titled("source", "Source", clone::source(source))) }
             (titled("archive", "Archive", archive(cluster, status.as_ref().ok())))
             (titled("periods", "Periods that can be restored", html! {
                 @match status {

@@ -60,6 +60,8 @@ fn deleted_namespace_returns_alone(tenant: &Tenant, shop: &Kubectl) -> String {
 
 fn clone_is_held_and_has_no_credentials_of_the_original(tenant: &Tenant, shop: &Kubectl) -> Kubectl {
     shop.run(&["create", "job", "mail", "--image=busybox"]).ok();
+    shop.run(&["create", "cronjob", "invoices", "--image=busybox", "--schedule=0 0 1 1 *"]).ok();
+    shop.run(&["-n", "kube-system", "create", "configmap", "wheelhouse-load-balancer", "--from-literal=addresses=192.0.2.200"]).ok();
     set(shop, "just-written", "yes");
     tenant.run(&["cluster", "create", "copy", "--from", "shop", "--wait"]).ok();
     let copy = tenant.kubectl("copy");
@@ -70,7 +72,16 @@ fn clone_is_held_and_has_no_credentials_of_the_original(tenant: &Tenant, shop: &
     let pods = |namespace| copy.object(&["-n", namespace, "pods"])["items"].as_array().map_or(0, Vec::len);
     until("the clone's Deployment has a pod", SOON, || (pods("web") == 1).then_some(()));
     assert_eq!(pods("default"), 0, "a held cluster runs no Job");
-    tenant.run(&["cluster", "release", "copy"]).ok();
+    assert_ne!(copy.run(&["-n", "kube-system", "get", "configmap", "wheelhouse-load-balancer"]).code, 0);
+    assert!(tenant.cli("cluster get copy").ok().contains("Cloned from: shop, as it was at"));
+
+    let listed = "cronjob/default/invoices stays suspended\njob/default/mail stays suspended\ndeployment/web/front starts\n";
+    assert!(tenant.cli("cluster release copy --dry-run").ok().starts_with(listed) && tenant.json("cluster get copy")["held"] == true);
+    assert!(tenant.cli("cluster release copy").ok().starts_with(listed));
+    let suspended = |cluster: &Kubectl| cluster.run(&["get", "cronjob,job", "-o", "jsonpath={.items[*].spec.suspend}"]).ok();
+    assert_eq!([suspended(&copy), suspended(shop)], ["true true", "false false"]);
+    tenant.cli("cluster release copy --resume-jobs").ok();
+    assert_eq!(suspended(&copy), "false false");
     until("the released clone runs its Job", SOON, || (pods("default") == 1).then_some(()));
     set(&copy, "own", "the clone's");
     copy

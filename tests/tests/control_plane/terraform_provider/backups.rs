@@ -12,6 +12,7 @@ pub fn a_cluster_is_cloned_restored_and_protected(tenant: &Tenant) {
 
     until("the first backup exists", SOON, || tenant.run(&["cluster", "backups", "shop", "-o", "json"]).json()["spans"].get(0).map(drop));
     let kubectl = tenant.kubectl("shop");
+    kubectl.run(&["create", "cronjob", "invoices", "--image=busybox", "--schedule=0 0 1 1 *"]).ok();
     kubectl.run(&["create", "configmap", "kept"]).ok();
     let at: u64 = text_of(&kubectl.object(&["configmap", "kept"])["metadata"]["resourceVersion"]).parse().expect("a revision");
     kubectl.run(&["create", "configmap", "undone"]).ok();
@@ -27,8 +28,14 @@ pub fn a_cluster_is_cloned_restored_and_protected(tenant: &Tenant) {
     assert_eq!([has_only_the_first_write(&kubectl), has_only_the_first_write(&tenant.kubectl("copy"))], [true; 2]);
 
     terraform.configure(&(shop("deletion_protection = true") + &copy(at, false) + &restore(at)));
-    assert!(terraform.apply().ok().contains("0 added, 1 changed, 0 destroyed"));
+    let applied = terraform.apply().ok();
+    assert!(applied.contains("0 added, 1 changed, 0 destroyed") && applied.contains("cronjob/default/invoices stays suspended"), "{applied}");
     assert_eq!(tenant.api().get("/v1/clusters/copy").json()["held"], false);
+    let is_suspended = || tenant.kubectl("copy").object(&["cronjob", "invoices"])["spec"]["suspend"] == true;
+    assert!(is_suspended());
+    terraform.configure(&(shop("deletion_protection = true") + &copy(at, false).replace("held =", "resume_jobs = true\nheld =") + &restore(at)));
+    terraform.apply().ok();
+    assert!(!is_suspended());
 
     terraform.configure(&(shop("") + &copy(at + 1, false)));
     assert!(terraform.run(&["plan"]).ok().contains("wheelhouse_cluster.copy must be replaced"));

@@ -20,7 +20,7 @@ fn subjects() -> [(&'static str, &'static str, Value); 9] {
     // `from` excludes `network`.
     let cluster = json!({
         "name": UNIQUE, "replicas": 3, "version": "v1.36", "network": network, "kubeconfig_ttl": "1h", "timeouts": timeouts,
-        "from": null, "held": false, "deletion_protection": false, "additional_pod_cidrs": ["10.40.0.0/16"], "suspended": false,
+        "from": null, "held": false, "resume_jobs": false, "deletion_protection": false, "additional_pod_cidrs": ["10.40.0.0/16"], "suspended": false,
         "public_issuer": false, "allowed_addresses": ["127.0.0.0/8"], "settings": {}, "ttl": "1h",
     });
     let key = json!({"description": "d", "role": "viewer", "clusters": ["a-*"], "ttl": "1h", "max_cluster_ttl": "1h"});

@@ -45,7 +45,13 @@ fn cluster_of_a_killed_job_is_announced_deleted_in_its_authors_name_and_can_be_u
     assert_eq!(key["maxClusterTTLSeconds"], 8 * 3600);
     let job = owner.with_key(key["key"].as_str().unwrap());
 
+    let golden = owner.kubectl("golden");
+    golden.run(&["create", "cronjob", "invoices", "--image=busybox", "--schedule=0 0 1 1 *"]).ok();
+    let source = || (golden.object(&["cronjob", "invoices"]), owner.json("cluster get golden")["generation"].take());
+    let before = source();
     let ran = run_recipe(&service, key["key"].as_str().unwrap());
+    assert!(ran.out.contains("Cloned from: golden") && ran.out.contains("cronjob/default/invoices stays suspended"), "{ran:?}");
+    assert_eq!(source(), before);
     assert!(ran.code == 0 && ran.err.contains("It is then deleted with all the volumes"), "{ran:?}");
     assert_eq!(["golden", "pr-412"].map(|name| minutes_left(&owner, name)), [None, Some(120)]);
     run_recipe(&service, key["key"].as_str().unwrap()).ok();

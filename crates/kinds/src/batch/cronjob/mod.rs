@@ -31,7 +31,7 @@ impl TypedKind for CronJobKind {
     const STRATEGY: Strategy = Strategy {
         metadata_on_status: StatusMetadataCheck::Nothing,
         warnings: Some(warnings::workload::cron_job),
-        backup: Some(Backup::intent(Rank::Workload).keeping_progress(keep_schedule).restored_as(&RESTORE)),
+        backup: Some(Backup::intent(Rank::Workload).detached_by(super::suspend_in_clone).keeping_progress(keep_schedule).restored_as(&RESTORE)),
         ..Strategy::DEFAULT
     };
 

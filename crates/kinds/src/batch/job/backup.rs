@@ -8,6 +8,7 @@ use crate::framework::restore::{Restore, has_condition, keep, template_mounts};
 
 pub const RULES: Backup = Backup::intent(Rank::Workload)
     .except(generated_if_controlled)
+    .detached_by(crate::batch::suspend_in_clone)
     .portable_by(remove_generated_selector)
     .keeping_progress(keep_progress)
     .restored_as(&RESTORE)

@@ -1,4 +1,4 @@
-//! ConfigMaps in a backup: intent, except those that the control plane publishes.
+//! ConfigMaps in a backup: intent, except those that the control plane publishes, and pools of external addresses.
 
 use wheelhouse_meta::object::ObjectMeta;
 
@@ -11,6 +11,9 @@ fn published(config_map: &ObjectMeta) -> Option<Meaning> {
     if is_for_add_ons(config_map) {
         // Only a new cluster creates it, so a clone must copy it.
         return Some(Meaning::Allocation);
+    }
+    if config_map.namespace == "kube-system" && matches!(config_map.name.as_str(), "wheelhouse-load-balancer" | "kubevip") {
+        return Some(Meaning::AddressPool);
     }
     let is_published = matches!(
         (config_map.namespace.as_str(), config_map.name.as_str()),

@@ -9,6 +9,7 @@ use super::ranges;
 use crate::core::endpoints::EndpointsKind;
 use crate::framework::backup::{Backup, Meaning, Rank, is_for_add_ons, names_api_server, remove};
 use crate::framework::cluster_state::ApiResult;
+use crate::framework::external_addresses;
 use crate::framework::restore::{Present, Restore, keep};
 use crate::kind::TypedKind;
 
@@ -16,6 +17,7 @@ use crate::kind::TypedKind;
 pub const RULES: Backup = Backup::intent(Rank::Configuration)
     .except(|service| (names_api_server(service) || is_for_add_ons(service)).then_some(Meaning::Allocation))
     .detached_by(forget_load_balancer)
+    .portable_by(forget_load_balancer)
     .restored_as(&RESTORE);
 
 const RESTORE: Restore = Restore {
@@ -29,7 +31,11 @@ const RESTORE: Restore = Restore {
 fn forget_load_balancer(service: &mut Value) {
     if service["spec"]["type"] == "LoadBalancer" {
         service["status"] = json!({"loadBalancer": {}});
+    } else if service["spec"]["type"] != "NodePort" {
+        // Only its external IPs allowed this field.
+        remove(service, "/spec", &["externalTrafficPolicy"]);
     }
+    external_addresses::forget(service);
 }
 
 /// Removes the address and the ports that another Service has taken, so that the allocator picks others.

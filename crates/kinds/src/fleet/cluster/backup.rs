@@ -1,6 +1,7 @@
 //! The parts of a Cluster that order and report restores: where its first state comes from, and which moment it returns to.
 
 use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use wheelhouse_base::{ClusterId, Moment, Point, Timestamp};
@@ -69,6 +70,9 @@ pub struct RestoreStatus {
     pub restored: Option<Point>,
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub message: String,
+    /// Of a clone: when the volumes had the files of the oldest copy that its claims are filled from.
+    #[serde(default, rename = "oldestCopy", skip_serializing_if = "Option::is_none")]
+    pub oldest_copy: Option<Time>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -213,7 +217,13 @@ pub(in crate::fleet) fn restore_schema() -> Schema {
 
 pub(in crate::fleet) fn restore_status_schema() -> Schema {
     let point = shapes::structure([("revision", shapes::int()), ("time", shapes::string())]);
-    shapes::structure([("id", shapes::string()), ("phase", shapes::string()), ("restored", point), ("message", shapes::string())])
+    shapes::structure([
+        ("id", shapes::string()),
+        ("phase", shapes::string()),
+        ("restored", point),
+        ("message", shapes::string()),
+        ("oldestCopy", shapes::string()),
+    ])
 }
 
 #[cfg(test)]
@@ -261,7 +271,7 @@ mod tests {
         };
         let mut old = asking("a");
         assert_eq!(refused(&asking("b"), Some(&old)), ["spec.restore"]);
-        let done = RestoreStatus { id: "a".into(), phase: RestorePhase::Failed, restored: None, message: String::new() };
+        let done = RestoreStatus { id: "a".into(), phase: RestorePhase::Failed, restored: None, message: String::new(), oldest_copy: None };
         old.status = Some(ClusterStatus { restore: Some(done), ..ClusterStatus::default() });
         assert_eq!(refused(&asking("b"), Some(&old)), [""; 0]);
     }

@@ -8,6 +8,7 @@ pub use validate::reference;
 use k8s_openapi::api::networking::v1::{Ingress, IngressStatus};
 
 use crate::core::service::lenient;
+use crate::framework::external_addresses;
 use crate::framework::warnings::Field;
 use crate::prelude::*;
 use crate::warnings;
@@ -31,7 +32,7 @@ impl TypedKind for IngressKind {
         warnings: Some(warnings::network::ingress),
         status_warnings: Some(warnings::network::load_balancer_status),
         etcd_folder: Some("ingress"),
-        backup: Some(Backup::intent(Rank::Configuration)),
+        backup: Some(Backup::intent(Rank::Configuration).detached_by(external_addresses::forget).portable_by(external_addresses::forget)),
         ..Strategy::DEFAULT
     };
 

@@ -23,8 +23,8 @@ pub enum Command {
     /// Show what changed in a cluster between two moments, and who changed it.
     #[command(after_help = wheelhouse_tenant_types::parse::MOMENT_HELP)]
     Diff(Diff),
-    /// Let a clone start its workloads and call its webhooks.
-    Release(ClusterName),
+    /// Let a clone start its workloads and call its webhooks, and list them. Its CronJobs and unfinished Jobs stay suspended.
+    Release(Release),
     /// Refuse the deletion of a cluster and of its account.
     Protect(ClusterName),
     /// Turn a cluster's deletion protection off.
@@ -146,6 +146,19 @@ pub struct Filter {
     /// Only objects of these kinds, or single ones (deploy/web), named as for kubectl. Defaults to all kinds.
     #[arg(value_name = "KIND", value_delimiter = ',', value_parser = NonEmptyStringValueParser::new())]
     pub kinds: Vec<String>,
+}
+
+#[derive(Debug, clap::Args)]
+pub struct Release {
+    /// Name of the cluster.
+    #[arg(value_name = "CLUSTER")]
+    pub name: String,
+    /// Also resume the CronJobs and Jobs that the clone has suspended. They run with the source's Secrets.
+    #[arg(long)]
+    pub resume_jobs: bool,
+    /// Only list what would start.
+    #[arg(long)]
+    pub dry_run: bool,
 }
 
 #[derive(Debug, clap::Args)]

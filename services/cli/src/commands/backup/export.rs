@@ -4,6 +4,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use wheelhouse_client::yaml;
 use wheelhouse_kinds::backup::{self, Meaning, Rank};
+use wheelhouse_kinds::framework::external_addresses;
 use wheelhouse_tenant_client::Api;
 use wheelhouse_tenant_types::{self as types, ExportQuery, ObjectName};
 
@@ -50,16 +51,18 @@ struct Manifests {
     has_definition: bool,
     needs_second_apply: bool,
     has_changed_policy: bool,
+    has_dropped_address: bool,
 }
 
 impl Manifests {
     fn new(output: Output, scope: Scope) -> Self {
-        Self { output, scope, printed: 0, has_definition: false, needs_second_apply: false, has_changed_policy: false }
+        Self { output, scope, printed: 0, has_definition: false, needs_second_apply: false, has_changed_policy: false, has_dropped_address: false }
     }
 
     fn includes(&self, meaning: Meaning) -> bool {
         match self.scope {
             Scope::Raw => true,
+            _ if meaning == Meaning::AddressPool => false,
             Scope::NamedKinds => !meaning.belongs_to_cluster(),
             Scope::Requested => meaning.is_requested(),
         }
@@ -71,6 +74,7 @@ impl Manifests {
         self.needs_second_apply |= self.has_definition && rules.rank == Rank::Custom;
         let policies = [&object["spec"]["persistentVolumeReclaimPolicy"], &object["spec"]["deletionPolicy"]];
         self.has_changed_policy |= rules.meaning == Meaning::External && policies.iter().any(|policy| policy.is_string() && **policy != "Retain");
+        self.has_dropped_address |= external_addresses::are_requested_by(object);
         if let Some(make_portable) = rules.make_portable {
             make_portable(object);
         }
@@ -86,6 +90,9 @@ impl Manifests {
         }
         if self.has_changed_policy {
             hints.push("Volumes and snapshots have the policy Retain, so that a second cluster cannot delete their data.".to_owned());
+        }
+        if self.has_dropped_address {
+            hints.push("External addresses are left out, so that a second cluster cannot take their traffic; --raw has them.".to_owned());
         }
         if self.needs_second_apply {
             hints.push("Where the definitions are missing, run `kubectl apply` twice: kubectl looks up all kinds before it creates any.".to_owned());
@@ -156,6 +163,17 @@ mod tests {
         assert_eq!(printed(Scope::Requested), [true, false, false]);
         assert_eq!(printed(Scope::NamedKinds), [true, true, false]);
         assert_eq!(printed(Scope::Raw), [true, true, true]);
+    }
+
+    #[test]
+    fn address_pool_and_external_addresses_are_only_in_a_raw_export() {
+        let mut service = object("v1", "Service", "web");
+        service["spec"] = json!({"type": "LoadBalancer", "loadBalancerIP": "192.0.2.7"});
+        for scope in [Scope::Requested, Scope::NamedKinds, Scope::Raw] {
+            let mut printer = Manifests::new(Output::Yaml, scope);
+            let has_pool = !printer.item(object("v1", "ConfigMap", "wheelhouse-load-balancer")).is_empty();
+            assert_eq!([has_pool, printer.item(service.clone()).contains("192.0.2.7"), printer.hints(0).is_empty()], [scope == Scope::Raw; 3]);
+        }
     }
 
     #[test]

@@ -9,6 +9,7 @@
 
 mod kept_addresses;
 mod life;
+mod release;
 mod schema;
 mod settings;
 mod state;
@@ -43,7 +44,7 @@ impl Resource for ClusterResource {
 
     /// Without a credential, or with another life for it, there will be a new one.
     fn plan(change: &mut Change) {
-        // Only an import leaves `kubeconfig_ttl` null. The API does not report a clone's source, so recording `from` must not replace the cluster.
+        // Only an import leaves `kubeconfig_ttl` null. The state then lacks a clone's source, so recording `from` must not replace the cluster.
         if change.prior.get("kubeconfig_ttl").is_null() {
             change.replace.retain(|path| *path != Path::attribute("from"));
         }
@@ -58,7 +59,8 @@ impl Resource for ClusterResource {
         // A suspended cluster cannot issue a credential.
         let stays_suspended = [&change.prior, &change.planned].iter().all(|state| *state.get("suspended") == Value::Bool(true));
         // It is left over if `none` was applied during a suspension.
-        let is_unwanted = change.planned.get("kubeconfig_ttl").text() == Some(schema::NO_CREDENTIAL) && change.prior.get("kubeconfig").text() != Some("");
+        let is_unwanted =
+            change.planned.get("kubeconfig_ttl").text() == Some(schema::NO_CREDENTIAL) && change.prior.get("kubeconfig").text() != Some("");
         if change.is_creation() || stays_suspended || !(change.prior.get("kubeconfig").is_null() || change.changes("kubeconfig_ttl") || is_unwanted) {
             return;
         }
@@ -69,6 +71,7 @@ impl Resource for ClusterResource {
         let mut found = super::claims::of_cluster(cx, change).await;
         if !change.is_deletion() {
             found.extend(version::review(cx, change).await);
+            found.extend(release::review(cx, change).await);
         }
         found
     }

@@ -68,7 +68,7 @@ const REST: &str = "
     POST             /v1/clusters/{name}/backup/restore-volumes  admin   cluster
     POST             /v1/clusters/{name}/backup/undo             admin   cluster
     POST             /v1/clusters/{name}/restore                 admin   cluster
-    POST             /v1/clusters/{name}/release                 admin   cluster
+    GET,POST         /v1/clusters/{name}/release                 admin   cluster
     POST             /v1/clusters/{name}/import/start            admin   cluster
     POST             /v1/clusters/{name}/import/objects          admin   cluster
     POST             /v1/clusters/{name}/import/finish           admin   cluster
@@ -151,7 +151,7 @@ const CONSOLE: &str = "
     POST      /clusters/{name}/scale                       admin   cluster
     POST      /clusters/{name}/pod-cidrs                   admin   cluster
     POST      /clusters/{name}/protect                     admin   cluster
-    POST      /clusters/{name}/release                     admin   cluster
+    GET,POST  /clusters/{name}/release                     admin   cluster
     GET,POST  /clusters/{name}/version                     admin   cluster
     GET,POST  /clusters/{name}/suspend                     admin   cluster
     GET,POST  /clusters/{name}/delete                      admin   cluster
