@@ -60,7 +60,7 @@ resource "aws_vpc_security_group_ingress_rule" "between_nodes" {
   tags                         = local.tags
 }
 
-# Rules instead of a shared group, which would change the launch template and replace every node.
+# Rules instead of a shared group, which only new nodes would get.
 resource "aws_vpc_security_group_ingress_rule" "from_peers" {
   count = length(var.peer_security_group_ids)
 
@@ -158,8 +158,8 @@ data "aws_ami" "debian" {
   }
 }
 
-# The template keeps its image when Debian publishes a newer one, because a new image replaces every
-# node. A change of `ami_id` reaches the template through this resource. Creating it triggers nothing.
+# The template keeps its image when Debian publishes a newer one, so that all nodes have the same
+# one. A change of `ami_id` reaches the template through this resource. Creating it triggers nothing.
 resource "terraform_data" "image" {
   input = var.ami_id
 }
@@ -167,7 +167,7 @@ resource "terraform_data" "image" {
 check "image" {
   assert {
     condition     = var.ami_id == "" || var.ami_id == aws_launch_template.node.image_id
-    error_message = "The launch template does not use ami_id. To replace it and all nodes, apply with -replace for this module's aws_launch_template.node."
+    error_message = "The launch template does not use ami_id. To replace it, apply with -replace for this module's aws_launch_template.node."
   }
 }
 
@@ -247,19 +247,10 @@ resource "aws_autoscaling_group" "node" {
   # Both terminate instances with their volumes. A stopped instance counts as unhealthy.
   suspended_processes = var.replace_automatically ? [] : ["AZRebalance", "ReplaceUnhealthy"]
 
+  # A changed template reaches only new nodes. An instance refresh would erase the volumes of all others, so a person starts it.
   launch_template {
     id      = aws_launch_template.node.id
     version = aws_launch_template.node.latest_version
-  }
-
-  # A changed template replaces the nodes a few at a time. The lifecycle hook drains each one.
-  instance_refresh {
-    strategy = "Rolling"
-
-    preferences {
-      min_healthy_percentage = 66
-      instance_warmup        = 60
-    }
   }
 
   dynamic "tag" {

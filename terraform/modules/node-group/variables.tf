@@ -36,7 +36,7 @@ variable "instance_type" {
 }
 
 variable "ami_id" {
-  description = "Debian 12 AMI for the nodes. Defaults to the latest official one at the first apply. Changing it replaces all nodes."
+  description = "Debian 12 AMI for the nodes. Defaults to the latest official one at the first apply. A change reaches only new nodes."
   type        = string
   default     = ""
 }
@@ -49,14 +49,14 @@ variable "replace_automatically" {
 }
 
 variable "install_restic" {
-  description = "Installs restic, which copies of volumes need. Changing it replaces the nodes, and that erases their `node-disk` volumes."
+  description = "Installs restic, which copies of volumes need, on new nodes."
   type        = bool
-  default     = false
+  default     = true
   nullable    = false
 }
 
 variable "install_wireguard" {
-  description = "Installs wireguard-tools, which `podEncryption` needs. Changing it replaces the nodes, and that erases their `node-disk` volumes."
+  description = "Installs wireguard-tools, which `podEncryption` needs, on new nodes."
   type        = bool
   default     = false
   nullable    = false

@@ -24,8 +24,13 @@ run "fractional_drain_timeout" {
 
 run "defaults" {
   assert {
-    condition     = !strcontains(base64decode(aws_launch_template.node.user_data), "restic")
-    error_message = "New user data replaces the nodes of existing groups, and erases their volumes."
+    condition     = strcontains(base64decode(aws_launch_template.node.user_data), "install -y -qq restic")
+    error_message = "Without restic, a node's volumes get no copies."
+  }
+
+  assert {
+    condition     = length(aws_autoscaling_group.node.instance_refresh) == 0
+    error_message = "An instance refresh erases all volumes after any change of a tag or a label."
   }
 
   assert {
@@ -70,7 +75,7 @@ run "a_newer_debian_image_replaces_nothing" {
   }
 }
 
-run "a_chosen_image_is_rolled_out" {
+run "a_chosen_image_reaches_the_template" {
   variables {
     ami_id = "ami-chosen"
   }

@@ -1,8 +1,45 @@
-//! Names the claims whose machines a plan removes.
+//! Names the claims whose machines a plan removes, and lets its apply give up no others.
+//!
+//! A saved plan carries the refreshed state, but Terraform plans each change again when it applies it. So the refresh records the volumes.
 
-use wheelhouse_tenant_types::{NodeGroup, group_volumes};
+use wheelhouse_tenant_client::{Api, ApiError};
+use wheelhouse_tenant_types::{NodeGroup, consent, group_volumes};
 
-use crate::framework::{Change, Context, Diagnostic};
+use crate::framework::{Attribute, Change, Context, Diagnostic};
+use crate::service::{CallError, Patience, patiently};
+
+pub(super) fn attribute() -> Attribute {
+    let description = "Identifies the volumes that the last refresh found. An apply that would give up other volumes fails, and needs a new plan.";
+    Attribute::text("shown_volumes", description).computed()
+}
+
+/// The attribute's value for the groups of `cluster`, or `None` if they cannot be read.
+pub(super) async fn shown(cx: &Context, cluster: &str) -> Option<String> {
+    Some(consent::shown(cx.api.node_groups(cluster).await.ok()?.iter().map(|group| &group.value)))
+}
+
+/// Sends a request that may remove machines. `shown` is `None` for a state that this provider has never refreshed.
+pub(super) async fn give_up<T, F>(
+    cx: &Context,
+    patience: Patience,
+    cluster: &str,
+    shown: Option<&str>,
+    call: impl Fn(Api) -> F,
+) -> Result<T, CallError>
+where
+    F: Future<Output = Result<T, ApiError>>,
+{
+    let Some(shown) = shown else { return patiently(cx, patience, || call(cx.api.clone())).await };
+    match patiently(cx, patience, || async { call(cx.api.showing(shown)?).await }).await {
+        Err(error) if error.code() == 409 => {}
+        sent => return sent,
+    }
+    // The same apply may have deleted the claims, as when it uninstalls a chart.
+    let groups = cx.api.node_groups(cluster).await.unwrap_or_default();
+    let emptied = consent::shown(groups.iter().map(|group| &group.value).filter(|group| !group_volumes::holds_claims(group)));
+    let shown = format!("{shown},{emptied}");
+    patiently(cx, patience, || async { call(cx.api.showing(&shown)?).await }).await
+}
 
 /// For a plan of a node group.
 pub(super) async fn of_group(cx: &Context, change: &Change) -> Vec<Diagnostic> {

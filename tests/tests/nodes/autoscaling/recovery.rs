@@ -75,10 +75,23 @@ fn a_node_without_a_valid_certificate_returns_and_its_removal_names_the_claim() 
         let plan = terraform.run(&["plan", mode]).ok();
         assert!(plan.contains("(default/data)"), "{plan}");
     }
+    terraform.run(&["plan", "-out=scale"]).ok();
+    terraform.run(&["plan", "-destroy", "-out=destroy"]).ok();
+    let metadata = json!({"name": "later", "annotations": {"volume.kubernetes.io/selected-node": "workers-1"}});
+    let spec = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}});
+    demo.kubectl.apply(&json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata, "spec": spec}));
+    demo.kubectl.run(&["wait", "pvc/later", "--for=jsonpath={.status.phase}=Bound", "--timeout=60s"]).ok();
+    // An apply makes the other saved plan stale.
+    let state = fs::read(terraform.folder().join("terraform.tfstate")).unwrap();
+    for saved in ["scale", "destroy"] {
+        let refused = terraform.run(&["apply", saved]);
+        assert!(refused.code == 1 && refused.err.contains("volumes of node group"), "a saved plan gives up no later volume: {refused:?}");
+        fs::write(terraform.folder().join("terraform.tfstate"), &state).unwrap();
+    }
     // Without a terminal, the deletions stop after the warning.
     for command in ["cluster delete demo", "node-group delete demo workers", "node-group scale demo workers --desired 0"] {
         let warning = demo.tenant.run(&Vec::from_iter(command.split(' '))).err;
-        assert!(warning.contains("workers-1 (default/data)"), "{command}: {warning}");
+        assert!(warning.contains("workers-1 (default/"), "{command}: {warning}");
     }
 }
 

@@ -8,20 +8,22 @@ use std::time::Duration;
 use jiff::Timestamp;
 use uuid::Uuid;
 use wheelhouse_kinds::fleet::cluster::backup::RestorePhase;
-use wheelhouse_tenant_client::{ApiError, Reply};
-use wheelhouse_tenant_types::{self as types, ClusterPatch, ClusterState, CredentialRequest};
+use wheelhouse_tenant_client::{Api, ApiError, Reply};
+use wheelhouse_tenant_types::{self as types, ClusterPatch, ClusterState, CredentialRequest, consent};
 
 use super::schema::DEFAULT_CREDENTIAL_LIFE;
 use super::state::{Cluster, Credential};
 use super::version::Step;
-use super::{kept_addresses, settings, unattended};
+use super::{kept_addresses, release, settings, unattended};
 use crate::framework::{Context, Diagnostic, Failure, Path};
+use crate::resources::claims;
 use crate::service::{self, CallError, Clock, LONG, Patience, SHORT, explain, follow, is_fresh, patiently};
 
 pub async fn create(cx: &Context, mut wanted: Cluster) -> Result<Cluster, Failure<Cluster>> {
     if wanted.allowed_addresses.is_none() {
         wanted.allowed_addresses = kept_addresses::recall(cx, &wanted).await;
     }
+    wanted.shown_volumes = Some(consent::shown([]));
     let summary = format!("Failed to create cluster {}", wanted.name);
     let clock = Clock::start(wanted.timeout(|timeouts| &timeouts.create));
     let answer = ask_for(cx, &wanted, &summary, clock).await?;
@@ -50,19 +52,20 @@ pub async fn create(cx: &Context, mut wanted: Cluster) -> Result<Cluster, Failur
 /// Releases the cluster, and sets its deletion protection and suspension, as far as `wanted` configures them.
 async fn set_switches(cx: &Context, mut cluster: Cluster, wanted: &Cluster) -> Result<Cluster, Failure<Cluster>> {
     let summary = format!("Failed to update cluster {}", cluster.name);
+    let resume_jobs = wanted.resume_jobs == Some(true);
     match (wanted.held, cluster.held) {
         (Some(true), Some(false)) => {
             let refusal = Diagnostic::error(summary, "A released cluster cannot be held again. Set `held = false`, or replace the clone.");
             return Err(Failure::from(refusal.at(Path::attribute("held"))).leaving(cluster));
         }
-        (Some(false), Some(true)) => {
-            if let Err(error) = patiently(cx, LONG, || cx.api.release(&wanted.name)).await {
+        (Some(false), held) if held == Some(true) || (resume_jobs && cluster.resume_jobs != Some(true)) => {
+            if let Err(error) = release::send(cx, &wanted.name, resume_jobs, wanted.id.is_none()).await {
                 return Err(Failure::from(explain(cx, &summary, error)).leaving(cluster));
             }
         }
         _ => {}
     }
-    cluster.held = wanted.held.or(cluster.held);
+    (cluster.held, cluster.resume_jobs) = (wanted.held.or(cluster.held), wanted.resume_jobs);
     let changes = ClusterPatch {
         deletion_protection: wanted.deletion_protection.filter(|on| Some(*on) != cluster.deletion_protection),
         suspended: wanted.suspended.filter(|on| Some(*on) != cluster.suspended),
@@ -133,6 +136,7 @@ pub async fn read(cx: &Context, state: Cluster) -> Result<Option<Cluster>, Failu
     }
     let mut cluster = state.seen(&answer);
     settings::refresh(cx, &mut cluster).await.map_err(|error| explain(cx, &summary, error))?;
+    cluster.shown_volumes = claims::shown(cx, &cluster.name).await.or(cluster.shown_volumes);
     cluster.credential = current_credential(cx, &cluster).await;
     Ok(Some(cluster))
 }
@@ -248,7 +252,12 @@ pub async fn update(cx: &Context, mut prior: Cluster, mut wanted: Cluster) -> Re
         }
     }
     let suspended = if resumes { wanted.suspended } else { prior.suspended };
-    set_switches(cx, Cluster { held: prior.held, deletion_protection: prior.deletion_protection, suspended, ..cluster }, &wanted).await
+    set_switches(
+        cx,
+        Cluster { held: prior.held, resume_jobs: prior.resume_jobs, deletion_protection: prior.deletion_protection, suspended, ..cluster },
+        &wanted,
+    )
+    .await
 }
 
 pub async fn delete(cx: &Context, state: Cluster) -> Result<(), Failure<Cluster>> {
@@ -260,7 +269,12 @@ pub async fn delete(cx: &Context, state: Cluster) -> Result<(), Failure<Cluster>
     kept_addresses::remember(there);
     // Terraform has destroyed the groups that it knows to belong to this cluster.
     let groups = service::list(cx, "node groups", || cx.api.node_groups(&state.name)).await.unwrap_or_default();
-    service::remove(cx, clock.patience(), &summary, || cx.api.delete_cluster(&state.name)).await?;
+    let name = &state.name;
+    match claims::give_up(cx, clock.patience(), name, state.shown_volumes.as_deref(), |api: Api| async move { api.delete_cluster(name).await }).await
+    {
+        Err(error) if error.code() != 404 => return Err(failed(error).into()),
+        _ => {}
+    }
     for group in groups.iter().filter(|group| group.state != types::NodeGroupState::Deleting) {
         let detail = "If another state or provider block manages it, its next apply creates it again.";
         cx.warn(Diagnostic::warning(format!("Node group {} was deleted with cluster {}", group.name, state.name), detail));

@@ -73,6 +73,7 @@ pub fn schema() -> Schema {
             .replaces(),
             Attribute::new("held", Kind::Bool, "A clone is held until you set this to `false`: it starts no workloads and calls no webhooks.")
                 .optional_computed(),
+            Attribute::new("resume_jobs", Kind::Bool, "With `held = false`, resumes the CronJobs and unfinished Jobs that the clone has suspended."),
             Attribute::new("deletion_protection", Kind::Bool, "Refuses deletion until you apply `false`. If omitted, the current setting stays.")
                 .optional_computed(),
             Attribute::new(
@@ -94,13 +95,17 @@ pub fn schema() -> Schema {
             Attribute::text("endpoint", "URL of the cluster's API server. Use it as the kubernetes provider's `host`.").computed(),
             Attribute::text("tls_server_name", "TLS server name (SNI) that clients must send to reach this cluster.").computed(),
             Attribute::text("issuer", "The `iss` of service account tokens. With `public_issuer`, the URL for clouds and Vault to trust.").computed(),
+            crate::resources::claims::attribute(),
             Attribute::text("created_at", "Creation time in RFC 3339 format.").computed(),
             Attribute::text("cluster_ca_certificate", "PEM-encoded CA certificate of the cluster.").computed(),
             Attribute::text("client_certificate", "PEM-encoded admin client certificate.").computed().sensitive(),
             Attribute::text("client_key", "PEM-encoded private key of the client certificate.").computed().sensitive(),
-            Attribute::text("kubeconfig", "Admin kubeconfig with embedded credentials. Empty unless `kubeconfig_ttl` is set and the API key is an owner's.")
-                .computed()
-                .sensitive(),
+            Attribute::text(
+                "kubeconfig",
+                "Admin kubeconfig with embedded credentials. Empty unless `kubeconfig_ttl` is set and the API key is an owner's.",
+            )
+            .computed()
+            .sensitive(),
             Attribute::text("kubeconfig_id", "ID of the kubeconfig, for revoking it.").computed(),
             Attribute::text("kubeconfig_expires_at", "Expiry time of the credential in RFC 3339 format.").computed(),
         ],

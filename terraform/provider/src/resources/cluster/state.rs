@@ -19,6 +19,7 @@ pub struct Cluster {
     pub additional_pod_cidrs: Option<Vec<String>>,
     pub from: Option<Source>,
     pub held: Option<bool>,
+    pub resume_jobs: Option<bool>,
     pub suspended: Option<bool>,
     pub deletion_protection: Option<bool>,
     pub public_issuer: Option<bool>,
@@ -33,6 +34,7 @@ pub struct Cluster {
     pub id: Option<String>,
     pub endpoint: Option<String>,
     pub tls_server_name: Option<String>,
+    pub shown_volumes: Option<String>,
     pub created_at: Option<String>,
     #[serde(flatten)]
     pub credential: Credential,

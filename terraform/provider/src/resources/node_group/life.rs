@@ -2,18 +2,19 @@
 
 use jiff::Timestamp;
 use parking_lot::Mutex;
-use wheelhouse_tenant_client::{ApiError, Reply};
-use wheelhouse_tenant_types::{self as types, NodeGroupPatch, NodeGroupState};
+use wheelhouse_tenant_client::{Api, ApiError, Reply};
+use wheelhouse_tenant_types::{self as types, NodeGroupPatch, NodeGroupState, consent};
 
 use super::schema::told;
 use super::state::{NodeGroup, blockers, is_settled};
 use crate::framework::{Context, Diagnostic, Failure, Path};
+use crate::resources::claims;
 use crate::service::{self, CallError, Clock, LONG, explain, follow, is_fresh, parent, patiently};
 
 pub async fn create(cx: &Context, wanted: NodeGroup) -> Result<NodeGroup, Failure<NodeGroup>> {
     let clock = Clock::start(wanted.timeout(|timeouts| &timeouts.create));
     let cluster = parent(cx, &wanted.cluster, None).await.map_err(|error| explained(cx, &wanted, "create", error))?;
-    let wanted = NodeGroup { cluster_id: cluster.map(|cluster| cluster.id), ..wanted };
+    let wanted = NodeGroup { cluster_id: cluster.map(|cluster| cluster.id), shown_volumes: Some(consent::shown([])), ..wanted };
     let answer = ask_for(cx, &wanted, clock).await?;
     let group = wanted.clone().seen(answer);
     let sized = NodeGroup { desired: wanted.desired.or(group.desired), max: wanted.max.or(group.max), ..wanted.clone() };
@@ -71,7 +72,7 @@ pub async fn read(cx: &Context, state: NodeGroup) -> Result<Option<NodeGroup>, F
     let failed = |error| explained(cx, &state, "read", error);
     let Some(cluster) = parent(cx, &state.cluster, state.cluster_id.as_deref()).await.map_err(failed)? else { return Ok(None) };
     let answer = find(cx, &state).await.map_err(failed)?.filter(|answer| !is_going(answer));
-    Ok(answer.map(|answer| NodeGroup { cluster_id: Some(cluster.id), ..state }.seen(answer)))
+    Ok(answer.map(|answer| NodeGroup { cluster_id: Some(cluster.id), shown_volumes: Some(consent::shown([&answer])), ..state }.seen(answer)))
 }
 
 pub async fn update(cx: &Context, prior: NodeGroup, wanted: NodeGroup) -> Result<NodeGroup, Failure<NodeGroup>> {
@@ -99,7 +100,9 @@ pub async fn update(cx: &Context, prior: NodeGroup, wanted: NodeGroup) -> Result
 pub async fn delete(cx: &Context, state: NodeGroup) -> Result<(), Failure<NodeGroup>> {
     let clock = Clock::start(state.timeout(|timeouts| &timeouts.delete));
     let failed = |error| Failure::from(explained(cx, &state, "delete", error));
-    match patiently(cx, clock.patience(), || cx.api.delete_node_group(&state.cluster, &state.name)).await {
+    let (cluster, name) = (&state.cluster, &state.name);
+    let send = |api: Api| async move { api.delete_node_group(cluster, name).await };
+    match claims::give_up(cx, clock.patience(), cluster, state.shown_volumes.as_deref(), send).await {
         Err(error) if error.code() == 404 => Ok(()),
         Err(error) => Err(failed(error)),
         Ok(()) => gone(cx, &state, clock).await.map_err(failed),
@@ -115,7 +118,8 @@ fn is_going(answer: &types::NodeGroup) -> bool {
 }
 
 async fn patch(cx: &Context, group: &NodeGroup, changes: &NodeGroupPatch) -> Result<types::NodeGroup, CallError> {
-    Ok(patiently(cx, LONG, || cx.api.patch_node_group(&group.cluster, &group.name, changes)).await?.value)
+    let send = |api: Api| async move { api.patch_node_group(&group.cluster, &group.name, changes).await };
+    Ok(claims::give_up(cx, LONG, &group.cluster, group.shown_volumes.as_deref(), send).await?.value)
 }
 
 /// Waits until the machines are as wanted, if that is wanted. A group that does not get there is kept, with what holds it back.

@@ -77,6 +77,7 @@ pub fn schema() -> Schema {
             Attribute::text("id", "ID of the group: `<cluster>/<name>`.").computed(),
             replacements::attribute(),
             Attribute::number("ready", "Number of Ready nodes.").computed().follows_changes(),
+            crate::resources::claims::attribute(),
             Attribute::text("created_at", "Creation time in RFC 3339 format.").computed(),
         ],
     )

@@ -33,6 +33,7 @@ pub struct NodeGroup {
     pub timeouts: Option<Timeouts>,
     pub id: Option<String>,
     pub ready: Option<i64>,
+    pub shown_volumes: Option<String>,
     pub created_at: Option<String>,
 }
 
