@@ -183,6 +183,7 @@ fn summary_has_volumes(cluster: &Cluster) {
     let volume = |name: &str| pod["volume"].as_array().unwrap().iter().find(|volume| volume["name"] == name).unwrap();
     assert_eq!(volume("data")["pvcRef"], json!({"name": "data", "namespace": "default"}));
     assert!(volume("data")["capacityBytes"].as_u64() > Some(0), "{pod}");
+    assert!(volume("data")["usedBytes"].as_u64().is_some_and(|used| used < 10 << 20), "a claim reports only its own files: {pod}");
     assert_eq!(volume("scratch")["inodesUsed"], 1);
 }
 

@@ -21,7 +21,9 @@ fn volume_content_is_deleted_only_with_its_claim() {
     let started = |times: usize| until("the pod writes", TIMEOUT, || (fs::read_to_string(&file).ok()?.lines().count() == times).then_some(()));
     started(1);
     node_cannot_manage_volumes(&cluster, &node, &volume);
+    let image = until("the agent has counted its start", TIMEOUT, || fs::read_to_string(node.at("state/generation.json")).ok());
     agent_restart_keeps_permissions(&cluster, &mut node, &file);
+    earlier_image_is_refused(&cluster, &mut node, &image);
     second_pod_changes_no_files(&cluster, &node, &volume, &file);
 
     cluster.run("delete storageclass node-disk");
@@ -68,6 +70,20 @@ fn agent_restart_keeps_permissions(cluster: &Cluster, node: &mut Vm, file: &Path
     cluster.wait("pod/db-0", "is adopted", |pod| pod["status"]["ephemeralContainerStatuses"][0]["containerID"].is_string());
     let metadata = fs::metadata(file).unwrap();
     assert_eq!((metadata.uid(), metadata.gid(), metadata.mode() & 0o777), (999, 2000, 0o600));
+}
+
+/// `image` is the generation that the disk had before the agent's last start.
+fn earlier_image_is_refused(cluster: &Cluster, node: &mut Vm, image: &str) {
+    let (path, annotation) = (node.at("state/generation.json"), "node.wheelhouse.dev/generation");
+    cluster.wait("node/vm-1", "has a later generation", |node| node["metadata"]["annotations"][annotation].as_str().is_some_and(|now| now != image));
+    node.kill_agent();
+    let latest = fs::read(&path).unwrap();
+    fs::write(&path, image).unwrap();
+    node.start();
+    until("the agent refuses to start", TIMEOUT, || node.agent_ended().then_some(()));
+    assert!(fs::read_to_string(node.at("agent.log")).unwrap().contains("this disk is an earlier image of node vm-1"));
+    fs::write(&path, latest).unwrap();
+    node.start();
 }
 
 /// The pod also has volumes that it does not use, until an ephemeral container does.

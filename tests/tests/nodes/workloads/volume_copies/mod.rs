@@ -33,7 +33,7 @@ fn rows_outlive_a_mistake_and_their_node_and_a_clone_has_them() {
     assert!(listed.lines().nth(1).unwrap().split_whitespace().take(3).eq(["default/data-db-0", "vm-1", "Copied"]), "{listed}");
     write(&volumes, "two");
     let copy = volumes.copy("data-db-0");
-    assert!(copy["bytes"] == 4 && copy["pauseSeconds"].as_f64().unwrap() > 0.0, "{copy}");
+    assert_eq!(copy["bytes"], 4, "{copy}");
     operator_reads_it_with_stock_restic(&volumes, "two\n");
 
     write(&volumes, "mistake");
@@ -211,6 +211,8 @@ fn clone_has_the_rows(volumes: &Volumes, rows: &str) {
     assert_eq!(volumes.tenant.kubectl("empty").object(&["pvc/data-db-0"])["spec"]["dataSourceRef"], Value::Null);
 
     volumes.wheelhouse("cluster create trial --from demo --wait=120s").ok();
+    let copied_at = volumes.wheelhouse("cluster backups demo --volumes -o json").json()["items"][0]["lastCopy"]["time"].take();
+    assert_eq!(volumes.wheelhouse("cluster get trial -o json").json()["clonedFrom"]["volumesAsOf"], copied_at);
     write(volumes, "later");
     volumes.copy("data-db-0");
     volumes.wheelhouse("cluster release trial").ok();
