@@ -5,8 +5,8 @@ use serde_json::Value;
 use utoipa::ToSchema;
 use wheelhouse_base::{Point, Span};
 
-use crate::foreign;
 use crate::words::open_enum;
+use crate::{ClaimStanding, foreign};
 
 /// What can be restored.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -140,6 +140,9 @@ pub struct RestoreObjectsRequest {
     /// Deletes and creates objects whose immutable fields differ.
     #[serde(default)]
     pub replace: bool,
+    /// Accepts selected claims whose data is gone: they start empty or keep their present volume, and their workloads start.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub without_data: bool,
     /// Reports what would happen and changes nothing.
     #[serde(default)]
     pub dry_run: bool,
@@ -159,6 +162,9 @@ pub struct UndoRequest {
     /// Overwrites objects that were created again, and deletes and creates those whose immutable fields differ.
     #[serde(default)]
     pub replace: bool,
+    /// Accepts selected claims whose data is gone: they start empty or keep their present volume, and their workloads start.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub without_data: bool,
     /// Reports what would happen and changes nothing.
     #[serde(default)]
     pub dry_run: bool,
@@ -178,6 +184,9 @@ pub struct RestoredObjects {
     /// Up to 1,000 selected objects that are newer, and are kept.
     #[serde(default)]
     pub created_since: Vec<ObjectName>,
+    /// The selected claims that have not failed. The restore is complete once `listVolumeBackups` shows each as `Ready` or `Deferred`.
+    #[serde(default)]
+    pub claims: Vec<ClaimStanding>,
 }
 
 /// The outcome for one object.

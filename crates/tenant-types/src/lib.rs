@@ -84,7 +84,9 @@ pub use problem::{FieldProblem, Problem};
 pub use query::{DiffQuery, ExportQuery, PageQuery, UserQuery, WaitQuery};
 pub use setting_values::SettingValues;
 pub use upgrade::{Finding, Severity, Upgrade, UpgradePhase, UpgradeRequest, UpgradeResult, VersionState};
-pub use volume_copies::{ClaimBackup, ClaimQuery, CopyVolumesRequest, RestoreVolumesRequest, VolumeBackups, VolumeCopies, VolumeCopy};
+pub use volume_copies::{
+    ClaimBackup, ClaimQuery, ClaimStanding, ClaimState, CopyVolumesRequest, RestoreVolumesRequest, VolumeBackups, VolumeCopies, VolumeCopy,
+};
 
 #[cfg(test)]
 mod tests {

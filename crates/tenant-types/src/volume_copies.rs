@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
 use crate::RestoreObjectsRequest;
+use crate::words::open_enum;
 
 /// The claims that are bound to node-disk volumes, with their last copies, and those that wait for the files of a copy.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -14,6 +15,29 @@ pub struct VolumeBackups {
     pub interval_seconds: Option<u64>,
     /// By namespace and name.
     pub items: Vec<ClaimBackup>,
+    /// Whether each claim is on its data, for those of any class that have a volume or wait for a copy. A host of 0.5.0 omits this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub claims: Option<Vec<ClaimStanding>>,
+}
+
+/// Whether a claim is on its data, as a restore waits for it.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct ClaimStanding {
+    /// The claim's namespace.
+    pub namespace: String,
+    /// The claim's name.
+    pub claim: String,
+    /// The claim's uid.
+    pub uid: String,
+    /// `Ready`: it has its data, and its pods use that. `Deferred`: a copy fills it when a pod needs it. `Waiting`: work is under way. `Blocked`: it needs a person, unless the cause passes.
+    pub state: ClaimState,
+    /// What it waits for, or what to do.
+    pub message: String,
+}
+
+open_enum! {
+    /// Whether a claim is on its data.
+    ClaimState { Ready, Deferred, Waiting, Blocked }
 }
 
 /// The copies of one claim's volume.
@@ -94,7 +118,7 @@ pub struct VolumeCopies {
     pub items: Vec<VolumeCopy>,
 }
 
-/// Objects to put back. The claims among them get the files of their copies, and their pods are deleted.
+/// Objects to put back. The claims among them get the files of their copies, and their pods are replaced.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct RestoreVolumesRequest {
@@ -112,14 +136,29 @@ pub struct RestoreVolumesRequest {
     /// Deletes and creates objects whose immutable fields differ.
     #[serde(default)]
     pub replace: bool,
+    /// Accepts selected claims whose data is gone: they start empty or keep their present volume, and their workloads start.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub without_data: bool,
     /// Reports what would happen and changes nothing.
     #[serde(default)]
     pub dry_run: bool,
 }
 
 impl RestoreVolumesRequest {
-    pub fn new(RestoreObjectsRequest { at, namespace, kinds, replace, dry_run }: RestoreObjectsRequest, copy: Option<String>) -> Self {
-        Self { at, namespace, kinds, copy, replace, dry_run }
+    pub fn new(RestoreObjectsRequest { at, namespace, kinds, replace, without_data, dry_run }: RestoreObjectsRequest, copy: Option<String>) -> Self {
+        Self { at, namespace, kinds, copy, replace, without_data, dry_run }
+    }
+}
+
+impl ClaimStanding {
+    /// `namespace/claim`
+    pub fn name(&self) -> String {
+        format!("{}/{}", self.namespace, self.claim)
+    }
+
+    /// Whether a restore need not wait for it any longer.
+    pub fn is_settled(&self) -> bool {
+        matches!(self.state, ClaimState::Ready | ClaimState::Deferred)
     }
 }
 

@@ -1,6 +1,7 @@
 //! The `wheelhouse cluster` commands that read or restore a cluster's past.
 
 pub mod args;
+pub mod claims;
 mod clone;
 pub mod deleted;
 mod diff;

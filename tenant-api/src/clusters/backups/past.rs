@@ -71,10 +71,14 @@ pub async fn restore_objects(OnCluster(app, caller, cluster): OnCluster, sent: S
 
 /// `POST /v1/clusters/{name}/backup/undo`
 pub async fn undo(OnCluster(app, caller, cluster): OnCluster, sent: Sent<UndoRequest>) -> Result<Relayed, Problem> {
-    let UndoRequest { request, revision, through, replace, dry_run, .. } = sent.read()?;
+    let UndoRequest { request, revision, through, replace, without_data, dry_run } = sent.read()?;
     record::describe(format!("undo of the request after revision {revision}"));
     record::dry_run(dry_run);
-    let body = json!({"at": revision.to_string(), "undo": {"auditID": request, "through": through}, "replace": replace, "dryRun": dry_run});
+    let mut body = json!({"at": revision.to_string(), "undo": {"auditID": request, "through": through}, "replace": replace, "dryRun": dry_run});
+    // A host of 0.5.0 refuses the field.
+    if without_data {
+        body["withoutData"] = true.into();
+    }
     relay::send(&app, &caller, &cluster, Method::POST, &format!("{BASE}/restore"), body.to_string().into()).await
 }
 

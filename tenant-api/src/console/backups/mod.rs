@@ -63,6 +63,7 @@ fn view(cluster: &PublicCluster, status: &Result<Backup, Problem>, copies: &Resu
         div id="restore" role="status" { (progress(cluster)) }
         div id="backups" data-refresh="10" {
             @if let Some(source) = &cluster.cloned_from { (titled("source", "Source", clone::source(source))) }
+            (volumes::unsettled(copies))
             (titled("archive", "Archive", archive(cluster, status.as_ref().ok())))
             (titled("periods", "Periods that can be restored", html! {
                 @match status {
@@ -141,7 +142,7 @@ fn progress(cluster: &PublicCluster) -> Markup {
     let Some(restore) = &cluster.restore else { return html! {} };
     let (class, word, summary) = match restore.phase {
         RestorePhase::Running => ("busy", "Running", "The Kubernetes API refuses requests while the objects are replaced."),
-        RestorePhase::Succeeded => ("good", "Succeeded", ""),
+        RestorePhase::Succeeded => ("good", "Succeeded", "The objects are restored. Any claim that lacks its data is listed under Claims that wait."),
         RestorePhase::Failed => ("bad", "Failed", "Nothing was changed."),
     };
     html! {

@@ -10,6 +10,7 @@ use wheelhouse_tenant_types::{
 };
 
 use super::moment::{Choice, Picker};
+use super::volumes::unsettled;
 use super::{form_page, point};
 use crate::auth::Caller;
 use crate::clusters::backups::past::{changes_since, put_back};
@@ -32,6 +33,7 @@ pub struct Fields {
     at: String,
     replace: bool,
     volumes: bool,
+    without_data: bool,
     /// Narrows the restore to one claim.
     claim: String,
     /// Only the page with a claim's copies sets it.
@@ -48,8 +50,9 @@ pub async fn page(session: Session, Path(name): Path<String>) -> Result<Response
         return Ok(form_page(&page, selection, &Fields::default(), None).await);
     }
     let again = html! { p { a.button href={ "/clusters/" (name) "/restore-namespace" } { "Restore a namespace…" } } };
+    let claims = volumes::status(&session.app, &session.caller, &page.stored).await;
     let body = session.take_result().await?.or_form(again);
-    Ok(page.show("/backups", None, body))
+    Ok(page.show("/backups", None, html! { (body) div id="claims" data-refresh="5" { (unsettled(&claims)) } }))
 }
 
 pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Fields>) -> Result<Response, Problem> {
@@ -76,7 +79,8 @@ async fn run(app: &App, caller: &Caller, cluster: &Cluster, fields: &Fields) -> 
         return Err(Problem::invalid("claim", "must be the name of one claim, without its namespace"));
     }
     let kinds = Vec::from_iter((!claim.is_empty()).then(|| format!("pvc/{claim}")));
-    let request = RestoreObjectsRequest { at, namespace: Some(namespace.to_owned()), kinds, replace: fields.replace, dry_run: !fields.apply };
+    let &Fields { replace, without_data, .. } = fields;
+    let request = RestoreObjectsRequest { at, namespace: Some(namespace.to_owned()), kinds, replace, without_data, dry_run: !fields.apply };
     let relayed = if fields.volumes {
         volumes::put_back(app, caller, cluster, RestoreVolumesRequest::new(request, Some(fields.copy.clone()).filter(|copy| !copy.is_empty()))).await
     } else {
@@ -96,6 +100,7 @@ fn selection(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fie
     let claim = Field { name: "claim", label: "Only this claim", value: &fields.claim, hint, max: Some(253), ..Field::default() };
     let options = [("false", "Leave them as they are"), ("true", "Delete and create them")];
     let files = [("false", "Keep the present files"), ("true", "Take those of the last copies, and restart the pods")];
+    let lost = [("false", "Keep their pods from starting"), ("true", "Start without the data")];
     html! {
         form.card.form method="post" action={ "/clusters/" (cluster.name) "/restore-namespace" } {
             h2 { "Restore a namespace" }
@@ -106,6 +111,7 @@ fn selection(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fie
             (picker.view("at", &fields.at, &fields.choice, problem))
             (choice("replace", "Objects whose immutable fields differ", &options, &fields.replace.to_string(), problem))
             (choice("volumes", "Files of volumes", &files, &fields.volumes.to_string(), problem))
+            (choice("without_data", "Claims whose data is gone", &lost, &fields.without_data.to_string(), problem))
             (field(&claim, problem))
             div.buttons { button.primary type="submit" { "Preview" } a.button href={ "/clusters/" (cluster.name) "/backups" } { "Cancel" } }
         }
@@ -121,6 +127,7 @@ fn outcome(token: &str, cluster: &PublicCluster, fields: &Fields, report: &Resto
     let changed = report.objects.len() - failed - unchanged;
     let kept = |object: &ObjectName| RestoredObject { action: Other("Kept".into()), object: object.clone(), message: "created since".into() };
     rows.extend(report.created_since.iter().map(kept));
+    let waiting = report.claims.iter().filter(|claim| !claim.is_settled()).count();
     let back = format!("/clusters/{}/backups", cluster.name);
     let summary = html! {
         section.card.outcome aria-labelledby="outcome-title" {
@@ -135,6 +142,9 @@ fn outcome(token: &str, cluster: &PublicCluster, fields: &Fields, report: &Resto
                     (count(changed, "object")) " restored, " (unchanged) " unchanged, " (failed) " failed."
                 }
             }
+            @if waiting > 0 {
+                p id="waiting" { "The data of " (count(waiting, "claim")) " was not back yet. The restore is complete once none is listed under Claims that wait." }
+            }
             @if report.dry_run && changed > 0 {
                 form method="post" action={ "/clusters/" (cluster.name) "/restore-namespace" } {
                     (hidden(token))
@@ -143,6 +153,7 @@ fn outcome(token: &str, cluster: &PublicCluster, fields: &Fields, report: &Resto
                     input type="hidden" name="at" value=(report.at.revision);
                     input type="hidden" name="replace" value=(fields.replace);
                     input type="hidden" name="volumes" value=(fields.volumes);
+                    input type="hidden" name="without_data" value=(fields.without_data);
                     input type="hidden" name="claim" value=(fields.claim);
                     input type="hidden" name="copy" value=(fields.copy);
                     input type="hidden" name="apply" value="true";
@@ -186,7 +197,8 @@ mod tests {
         let object = ObjectName { name: "<a>".into(), ..ObjectName::default() };
         let row = |action: &&str| RestoredObject { action: (*action).to_owned().into(), object: object.clone(), message: String::new() };
         let at = wheelhouse_base::Point { revision: 7, ..Default::default() };
-        let report = RestoredObjects { at, dry_run, objects: actions.iter().map(row).collect(), created_since: vec![ObjectName::default()] };
+        let claims = Vec::from_iter((!dry_run).then(Default::default));
+        let report = RestoredObjects { at, dry_run, objects: actions.iter().map(row).collect(), created_since: vec![ObjectName::default()], claims };
         let content = outcome("t", &PublicCluster::default(), &Fields { at: "latest".into(), ..Fields::default() }, &report, &[]);
         html! { (Shown::Found(content)) }.into_string()
     }
@@ -197,6 +209,11 @@ mod tests {
         assert!(preview.contains(r#"name="at" value="7""#) && preview.contains("1 object to restore, 1 unchanged, 1 cannot"), "{preview}");
         assert!(preview.contains(">Kept<"), "{preview}");
         assert!(preview.find(">Failed<") < preview.find(">Create<") && !preview.contains("<a>"), "{preview}");
+    }
+
+    #[test]
+    fn result_says_that_a_claim_still_waits() {
+        assert!(page(false, &["Replace"]).contains("The data of 1 claim was not back yet"));
     }
 
     #[test]

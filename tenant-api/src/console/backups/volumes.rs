@@ -5,13 +5,15 @@ use axum::response::{Redirect, Response};
 use maud::{Markup, html};
 use wheelhouse_meta::duration::human_duration;
 use wheelhouse_meta::uri::escape;
-use wheelhouse_tenant_types::{ClaimBackup, ClaimQuery, Cluster as PublicCluster, CopyVolumesRequest, VolumeBackups, VolumeCopy};
+use wheelhouse_tenant_types::{
+    ClaimBackup, ClaimQuery, ClaimStanding, ClaimState, Cluster as PublicCluster, CopyVolumesRequest, VolumeBackups, VolumeCopy,
+};
 
 use crate::clusters::backups::volumes;
 use crate::clusters::find;
 use crate::console::form::Submitted;
 use crate::console::frame::ClusterPage;
-use crate::console::parts::{Field, choice, data_table, empty, field, hidden, prose, shortened, time, trouble, unread_in};
+use crate::console::parts::{Field, choice, data_table, empty, field, hidden, prose, shortened, time, titled, trouble, unread_in};
 use crate::console::session::Session;
 use crate::console::sign_in::Nothing;
 use crate::problem::Problem;
@@ -93,6 +95,22 @@ pub fn view(cluster: &PublicCluster, status: &Result<VolumeBackups, Problem>, is
     }
 }
 
+/// The claims that a restore waits for, or nothing.
+pub fn unsettled(status: &Result<VolumeBackups, Problem>) -> Markup {
+    let all = status.iter().flat_map(|status| status.claims.iter().flatten());
+    let mut claims: Vec<&ClaimStanding> = all.filter(|claim| !claim.is_settled()).collect();
+    claims.sort_by_key(|claim| claim.state != ClaimState::Blocked);
+    let rows = html! {
+        @for claim in claims.iter().take(MAX_ROWS) {
+            tr {
+                th scope="row" { (shortened(&claim.name())) p.hint { (prose(&claim.message)) } }
+                td.state { span.pill.(if claim.state == ClaimState::Blocked { "bad" } else { "busy" }) { (claim.state.as_str()) } }
+            }
+        }
+    };
+    html! { @if !claims.is_empty() { (titled("unsettled", "Claims that wait", data_table("Table of claims that wait", &["Claim", "State"], rows))) } }
+}
+
 pub fn button(cluster: &PublicCluster, token: &str) -> Markup {
     html! {
         form.card.action method="post" action={ "/clusters/" (cluster.name) "/backup-volumes" } {
@@ -141,6 +159,15 @@ mod tests {
         let page = choose("t", &PublicCluster::default(), "db/<data>", &[serde_json::from_value(copy).unwrap()]).into_string();
         let parts = [r#"name="namespace" value="db""#, r#"name="claim" value="&lt;data&gt;""#, r#"value="a.b">2027-01-02T03:04:05Z, size 2.0Ki"#];
         assert!(parts.iter().all(|part| page.contains(part)) && !page.contains("apply") && !page.contains("<data>"), "{page}");
+    }
+
+    #[test]
+    fn only_claims_without_their_data_are_listed_as_waiting() {
+        let shown = |state: &str| {
+            let claim = json!({"namespace": "db", "claim": "data", "uid": "u", "state": state, "message": "<b> is gone"});
+            unsettled(&Ok(serde_json::from_value(json!({"items": [], "claims": [claim]})).unwrap())).into_string()
+        };
+        assert_eq!(["Ready", "Deferred", "Waiting", "Blocked"].map(|state| shown(state).contains("&lt;b&gt; is gone")), [false, false, true, true]);
     }
 
     #[test]

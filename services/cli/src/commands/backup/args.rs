@@ -84,19 +84,22 @@ pub struct Restore {
     /// Delete and create again the objects whose immutable fields differ. Needs --namespace, --kind or --request.
     #[arg(long, requires = "selection")]
     pub replace: bool,
-    /// Give the selected claims the files of their last copies before that moment, and delete their pods. Needs --namespace or --kind.
+    /// Give the selected claims the files of their last copies before that moment, and replace their pods. Needs --namespace or --kind.
     #[arg(long, requires = "selection", conflicts_with = "request")]
     pub volumes: bool,
     /// With --volumes, give the one selected claim this copy instead of its last. `cluster backups CLUSTER --volumes NAMESPACE/CLAIM` lists them.
     #[arg(long, value_name = "COPY", requires = "volumes", value_parser = NonEmptyStringValueParser::new())]
     pub copy: Option<String>,
+    /// Accept selected claims whose data is gone: they start empty or keep their present volume. Needs --namespace, --kind or --request.
+    #[arg(long, requires = "selection")]
+    pub without_data: bool,
     /// Rebuild a cluster that has lost most of its replicas for good. Writes that were not archived are lost.
     #[arg(long, conflicts_with = "selection")]
     pub lost: bool,
     /// Do not ask for confirmation. With --namespace, --kind or --request, make the changes instead of only listing them.
     #[arg(short, long)]
     pub yes: bool,
-    /// How long to wait for the restore of a whole cluster.
+    /// How long to wait for the restore, and for its claims to get their data.
     #[arg(long, value_name = "DURATION", num_args = 0..=1, require_equals = true, value_parser = duration)]
     #[arg(default_value = "30m", default_missing_value = "30m")]
     pub wait: Duration,

@@ -1,5 +1,7 @@
 //! `wheelhouse cluster restore` with `--namespace`, `--kind` or `--request`: puts back only the selected objects.
 
+use serde_json::json;
+use tokio::time::Instant;
 use wheelhouse_base::{Moment, Point};
 use wheelhouse_tenant_client::{Api, Reply};
 use wheelhouse_tenant_types::{
@@ -7,7 +9,7 @@ use wheelhouse_tenant_types::{
 };
 
 use super::args::Restore;
-use super::object_name;
+use super::{claims, object_name};
 use crate::args::Output;
 use crate::error::CliError;
 use crate::moment::describe_point;
@@ -24,8 +26,9 @@ const COLUMNS: [output::Column<RestoredObject>; 3] = [
 ];
 
 pub async fn run(api: &Api, output: Output, args: Restore) -> Result<(), CliError> {
-    let report = send(api, &args).await?;
-    let objects = &report.objects;
+    let began = Instant::now();
+    let mut report = send(api, &args).await?;
+    let objects = &report.value.objects;
     let count = |action: RestoreAction| objects.iter().filter(|object| object.action == action).count();
     let (unchanged, failed) = (count(RestoreAction::Unchanged), count(RestoreAction::Failed));
     let changed = objects.len() - unchanged - failed;
@@ -37,7 +40,8 @@ pub async fn run(api: &Api, output: Output, args: Restore) -> Result<(), CliErro
     };
     let listed: Vec<RestoredObject> = objects.iter().filter(is_listed).cloned().collect();
     match output {
-        Output::Json | Output::Yaml => output::result(output, &report, ""),
+        // They follow the wait, with the claims' last standings.
+        Output::Json | Output::Yaml => {}
         Output::Name => listed.iter().for_each(|restored| output::print_text(&format!("{}\n", object_name(&restored.object)))),
         Output::Table | Output::Wide => {
             let at = describe_point(report.at);
@@ -54,10 +58,17 @@ pub async fn run(api: &Api, output: Output, args: Restore) -> Result<(), CliErro
     if !args.yes && changed > 0 {
         output::hint(&format!("Nothing was changed. To make these changes: {}", command_line(&args, report.at)));
     }
+    let mut standings = Some(report.claims.clone());
+    let waited = claims::wait(api, &args.name, &mut standings, began, args.wait).await;
+    if matches!(output, Output::Json | Output::Yaml) {
+        report.json["claims"] = json!(standings);
+        output::result(output, &report, "");
+    }
     if failed > 0 {
+        waited.err().inspect(CliError::report);
         return Err(CliError::Failed(format!("{failed} of {} objects cannot be restored", objects.len())));
     }
-    Ok(())
+    waited
 }
 
 async fn send(api: &Api, args: &Restore) -> Result<Reply<RestoredObjects>, CliError> {
@@ -67,6 +78,7 @@ async fn send(api: &Api, args: &Restore) -> Result<Reply<RestoredObjects>, CliEr
             namespace: args.namespace.clone(),
             kinds: args.kinds.clone(),
             replace: args.replace,
+            without_data: args.without_data,
             dry_run: !args.yes,
         };
         if args.volumes {
@@ -77,7 +89,8 @@ async fn send(api: &Api, args: &Restore) -> Result<Reply<RestoredObjects>, CliEr
     let Moment::Revision(revision) = args.at else {
         return Err(CliError::Failed("with --request, --at must be the revision that `wheelhouse cluster audit` shows".to_owned()));
     };
-    let request = UndoRequest { request: id.clone(), revision, through: args.through, replace: args.replace, dry_run: !args.yes };
+    let &Restore { through, replace, without_data, .. } = args;
+    let request = UndoRequest { request: id.clone(), revision, through, replace, without_data, dry_run: !args.yes };
     Ok(api.undo(&args.name, &request).await?)
 }
 
@@ -103,6 +116,7 @@ fn command_line(args: &Restore, at: Point) -> String {
     words.extend(args.request.iter().map(|id| format!("--request {id}")));
     words.extend(args.through.map(|revision| format!("--through {revision}")));
     words.extend(args.replace.then(|| "--replace".to_owned()));
+    words.extend(args.without_data.then(|| "--without-data".to_owned()));
     words.extend(args.volumes.then(|| "--volumes".to_owned()));
     words.extend(args.copy.iter().map(|copy| format!("--copy {copy}")));
     words.join(" ") + " --yes"

@@ -3,12 +3,14 @@
 use std::time::Duration;
 
 use serde_json::json;
+use tokio::time::Instant;
 use wheelhouse_base::{Clock, Moment, Point, SystemClock, rfc3339};
 use wheelhouse_kinds::fleet::cluster::backup::RestorePhase;
 use wheelhouse_tenant_client::{Api, ApiError, Reply};
 use wheelhouse_tenant_types::{Cluster, Diff, DiffQuery, RestoreRequest};
 
 use super::args::Restore;
+use super::claims;
 use crate::args::Output;
 use crate::commands::cluster::confirm;
 use crate::error::CliError;
@@ -29,6 +31,7 @@ pub async fn run(api: &Api, output: Output, args: Restore) -> Result<(), CliErro
         confirm(&name, &format!("This returns cluster {name} to {target} and undoes all later changes. {effect}"))?;
     }
     let undo = if lost { None } else { Some(present(api, &name).await) };
+    let began = Instant::now();
     let accepted = api.restore(&name, &RestoreRequest { at: Some(at.to_string()), lost }).await?;
 
     let mut progress = Progress::default();
@@ -43,7 +46,7 @@ pub async fn run(api: &Api, output: Output, args: Restore) -> Result<(), CliErro
         cluster.json["undoAt"] = json!(undo);
     }
     output::result(output, &cluster, &message);
-    Ok(())
+    claims::wait(api, &name, &mut None, began, wait).await
 }
 
 fn summary(cluster: &Cluster) -> String {

@@ -122,7 +122,7 @@ mod tests {
     fn only_a_copy_that_began_after_the_order_answers_it() {
         let outcome_if = |edit: fn(&mut ClaimBackup)| {
             let order = ClaimBackup { ordered: 3, ended: 1, failure: Some("earlier".into()), ..ClaimBackup::default() };
-            let mut status = VolumeBackups { interval_seconds: None, items: vec![order.clone()] };
+            let mut status = VolumeBackups { items: vec![order.clone()], ..VolumeBackups::default() };
             edit(&mut status.items[0]);
             outcome(&order, &status).map(|result| result.is_ok())
         };

@@ -46,6 +46,8 @@ fn rows_outlive_a_mistake_and_their_node_and_a_clone_has_them() {
     let oldest = copies.lines().last().unwrap();
     mistyped_restores_change_nothing(&volumes, oldest);
     replace_pod(&volumes, &format!("{RESTORE} --copy {oldest} --yes"), "one");
+    let repeated = volumes.wheelhouse(&format!("{RESTORE} --copy {oldest} --yes")).ok();
+    assert!(repeated.contains("keeps its later writes") && repeated.contains("0 restored"), "{repeated}");
     console_restores(&volumes, copy["id"].as_str().unwrap(), "two");
 
     let second = cluster.add_node("vm-2");
@@ -98,8 +100,8 @@ fn restore_that_begins_before_the_node_is_known_to_be_lost_finishes_by_itself() 
     volumes.copy("data-db-0");
     let _second = cluster.add_node("vm-2");
     drop(first);
-    let printed = volumes.wheelhouse(&format!("{RESTORE} --yes")).ok();
-    assert!(!printed.contains("without waiting"), "{printed}");
+    let ran = volumes.wheelhouse(&format!("{RESTORE} --yes --wait=1s"));
+    assert!(ran.code == 5 && !ran.out.contains("without waiting"), "{}{}", ran.out, ran.err);
     let listed = volumes.wheelhouse("cluster backups demo --volumes");
     assert!(listed.out.contains("Restoring") && listed.err.contains("until node vm-1 has stopped pod db-0"), "{}{}", listed.out, listed.err);
 
@@ -153,7 +155,12 @@ fn restore(volumes: &Volumes, previewed: &str, rows: &str) -> String {
 
 /// Runs a command that must give the database a new pod, which finds `rows` at its start.
 fn replace_pod(volumes: &Volumes, command: &str, rows: &str) -> String {
-    replace_pod_by(volumes, || volumes.wheelhouse(command).ok(), rows)
+    let run = || {
+        let printed = volumes.wheelhouse(command).ok();
+        assert_eq!(volumes.cluster.run("get pvc/data-db-0 -o jsonpath={.status.phase}"), "Bound", "{printed}");
+        printed
+    };
+    replace_pod_by(volumes, run, rows)
 }
 
 fn replace_pod_by(volumes: &Volumes, action: impl FnOnce() -> String, rows: &str) -> String {
