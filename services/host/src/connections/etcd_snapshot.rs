@@ -14,7 +14,9 @@ use wheelhouse_etcd::{Admission, Read, SnapshotPolicy};
 use wheelhouse_etcd_file::{SnapshotFile, Translated};
 use wheelhouse_maintenance::etcd_snapshot::{Export, Exported};
 use wheelhouse_meta::{GroupResource, Status};
-use wheelhouse_mvcc::Snapshot;
+use wheelhouse_mvcc::{KeyRange, Snapshot};
+use wheelhouse_objects::frozen;
+use wheelhouse_objects::resource::ROOT;
 use wheelhouse_objects::version::minor_of;
 use wheelhouse_runtime::budget::{Account, Charge};
 
@@ -70,6 +72,10 @@ impl SnapshotPolicy for HostedSnapshots {
         })
     }
 
+    fn admit_state(&self, state: &Snapshot) -> Result<(), tonic::Status> {
+        check_complete(state)
+    }
+
     async fn admit_read(&self, read: Read, key: &[u8], range_end: &[u8]) -> Result<(), tonic::Status> {
         let (verb, path) = match read {
             Read::Range => ("list", "/etcdserverpb.KV/Range"),
@@ -79,6 +85,13 @@ impl SnapshotPolicy for HostedSnapshots {
     }
 }
 
+/// Refuses the states during a restore or an import, and the empty one before a cluster is loaded from its archive.
+fn check_complete(state: &Snapshot) -> Result<(), tonic::Status> {
+    frozen::check(state).map_err(|refusal| grpc_status(&refusal))?;
+    let is_empty = state.records(&KeyRange::prefix(ROOT)).next().is_none();
+    if is_empty { Err(tonic::Status::unavailable("etcdserver: the cluster has no objects yet; try again shortly")) } else { Ok(()) }
+}
+
 fn grpc_status(refusal: &Status) -> tonic::Status {
     let code = match refusal.code {
         429 => Code::ResourceExhausted,
@@ -86,4 +99,24 @@ fn grpc_status(refusal: &Status) -> tonic::Status {
         _ => Code::PermissionDenied,
     };
     tonic::Status::new(code, format!("etcdserver: {}", refusal.message))
+}
+
+#[cfg(test)]
+mod tests {
+    use wheelhouse_mvcc::{Command, Txn};
+    use wheelhouse_store::{MemoryStore, Store};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn empty_and_frozen_states_are_unavailable() {
+        let store = MemoryStore::default();
+        let code = || check_complete(&store.snapshot()).map_err(|status| status.code());
+        assert_eq!(code(), Err(Code::Unavailable));
+        let load = Txn::default().put(frozen::KEY, "{}").put("/registry/core/namespaces/default", "{}");
+        for (txn, expected) in [(load, Err(Code::Unavailable)), (Txn::default().delete(frozen::KEY), Ok(()))] {
+            store.commit(Command::Txn { txn, fence: None }).await.unwrap();
+            assert_eq!(code(), expected);
+        }
+    }
 }

@@ -19,17 +19,21 @@ const MAX_HOSTED_RANGE_BYTES: usize = 128 << 20;
 pub(crate) struct KvService(pub(crate) Backend);
 
 impl KvService {
-    async fn range(&self, request: &pb::RangeRequest) -> Result<pb::RangeResponse, ApiError> {
-        let range = convert::range(request)?;
+    async fn range(&self, request: &pb::RangeRequest) -> Result<pb::RangeResponse, Status> {
+        let range = convert::range(request).map_err(ApiError::from)?;
         if !self.0.writable && range.sort_target == SortTarget::Value {
             // The order of sealed values would tell about them.
-            return Err(ApiError::ReadOnly);
+            return Err(ApiError::ReadOnly.into());
         }
-        let snapshot = if request.serializable { self.0.store.snapshot() } else { self.0.store.barrier().await? };
-        let answer = snapshot.read(&range)?;
+        let snapshot = if request.serializable { self.0.store.snapshot() } else { self.0.store.barrier().await.map_err(ApiError::from)? };
+        self.0.snapshots.admit_state(&snapshot)?;
+        let answer = snapshot.read(&range).map_err(ApiError::from)?;
+        if let Some(revision) = u64::try_from(request.revision).ok().filter(|revision| *revision > 0 && !self.0.writable) {
+            self.0.snapshots.admit_state(&snapshot.at(revision).map_err(ApiError::from)?)?;
+        }
         let response = range_answer(&answer, self.0.header(snapshot.revision()), self.0.copy).ok_or(ApiError::WrongOutcome)?;
         if !self.0.writable && response.encoded_len() > MAX_HOSTED_RANGE_BYTES {
-            return Err(ApiError::RangeTooLarge);
+            return Err(ApiError::RangeTooLarge.into());
         }
         Ok(response)
     }

@@ -44,6 +44,11 @@ pub trait SnapshotPolicy: Send + Sync + 'static {
     /// Admits or refuses a request for a snapshot of `state`, which is current.
     async fn admit(&self, request: MetadataMap, state: &Snapshot) -> Result<Admission, Status>;
 
+    /// Refuses every read of a state that no client may see, such as a half-restored one. Watches end when the store reaches such a state.
+    fn admit_state(&self, _state: &Snapshot) -> Result<(), Status> {
+        Ok(())
+    }
+
     /// Admits or refuses a range or a new watch, before it runs. The keys are those of the request.
     async fn admit_read(&self, _read: Read, _key: &[u8], _range_end: &[u8]) -> Result<(), Status> {
         Ok(())
@@ -97,6 +102,7 @@ pub(crate) type Messages = Pin<Box<dyn Stream<Item = Result<pb::SnapshotResponse
 /// Starts a snapshot that has every write acknowledged before the call. Its messages end with an error unless the file is complete.
 pub(crate) async fn start(backend: &Backend, request: MetadataMap) -> Result<Messages, Status> {
     let state = backend.store.barrier().await.map_err(ApiError::from)?;
+    backend.snapshots.admit_state(&state)?;
     let Admission { translation, cpu, charges } = backend.snapshots.admit(request, &state).await?;
     let file = SnapshotFile::new(&state, translation);
     let header = backend.header(state.revision());

@@ -79,6 +79,9 @@ impl Session {
         if self.watches.len() == MAX_WATCHES {
             return self.answer(refused("etcdserver: too many requests")).await;
         }
+        if let Err(refusal) = self.backend.snapshots.admit_state(&snapshot) {
+            return self.answer(refused(refusal.message())).await;
+        }
         if let Err(refusal) = self.backend.snapshots.admit_read(Read::Watch, &request.key, &request.range_end).await {
             return self.answer(refused(refusal.message())).await;
         }

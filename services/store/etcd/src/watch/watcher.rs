@@ -100,6 +100,12 @@ impl Watcher {
         if events.is_empty() {
             return Ok(());
         }
+        let admitted = self.backend.snapshots.admit_state(&self.backend.store.snapshot());
+        if let Err(refusal) = admitted {
+            let (header, cancel_reason) = (Some(self.backend.header(0)), refusal.message().to_owned());
+            self.answer(pb::WatchResponse { header, watch_id: options.watch_id, canceled: true, cancel_reason, ..Default::default() }).await?;
+            return Err(Gone);
+        }
         let header = Some(self.backend.header(changes.revision));
         let answer = pb::WatchResponse { header, watch_id: options.watch_id, events, ..Default::default() };
         if !options.fragment || answer.encoded_len() < FRAGMENT_BYTES {
