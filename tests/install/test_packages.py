@@ -180,6 +180,8 @@ class Packages(unittest.TestCase):
         certificate = f"{host} credentials api-certificate --data-dir {DATA}/host --names localhost,{SERVER} --out"
         self.assertIn("choose another --out", server.attempt(f"{certificate} {DATA}/host").stderr)
         server.run(f"{certificate} {DATA}/api; sed -i 's/--listen 127.0.0.1/--listen 0.0.0.0/' /etc/wheelhouse/api.env")
+        self.assertIn("needs an archive", server.attempt(f"{host} run --data-dir {DATA}/host").stderr)
+        server.run("sed -i 's/^ARGS=.*/ARGS=--no-archive/' /etc/wheelhouse/host.env")
         token = server.run(f"{host} token --data-dir {DATA}/host")
         with contextlib.ExitStack() as running:
             running.enter_context(server.daemon("a", unit_command(server, "wheelhouse-host")))
@@ -196,6 +198,8 @@ class Packages(unittest.TestCase):
             server.retry(f"{signup} --invitation $({host} invitation --data-dir /tmp/c)")
             self.assertIn("invitation", server.attempt(signup).stderr)
             self.assertEqual(json.loads(server.run("wheelhouse cluster create shop --wait -o json"))["readyReplicas"], 3)
+            self.assertIn("NoArchive", server.run("wheelhouse cluster get shop -o json"))
+            self.assertIn("keeps no audit logs", server.attempt("wheelhouse cluster audit-policy shop --strict").stderr)
 
     def removal_keeps_only_the_data(self):
         data = f"find {DATA} -printf '%p %s %T@ %u\\n'"

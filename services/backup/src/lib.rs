@@ -39,6 +39,7 @@ mod tests;
 mod urgency;
 pub mod volumes;
 
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -86,15 +87,16 @@ pub struct Backups {
 
 impl Backups {
     /// `None` if the flags name no archive. A bucket that is away is no error: it must not keep a host from starting.
-    pub fn open(flags: &ArchiveFlags, service: String) -> anyhow::Result<Option<Self>> {
+    pub fn open(flags: &ArchiveFlags, data_dir: &Path, service: String) -> anyhow::Result<Option<Self>> {
         let Some((location, recipient)) = flags.checked()? else { return Ok(None) };
-        Ok(Some(Self::new(Bucket::open(location)?, recover::canonical(location), recipient, flags, service)))
+        Ok(Some(Self::new(Bucket::open_on_host(location, data_dir, true)?, recover::canonical(location), recipient, flags, service)))
     }
 
     /// Opens the archive that another host has set up. A folder is not touched yet, so it may be unmounted or hanging.
-    pub fn inherit(flags: &ArchiveFlags, service: String) -> anyhow::Result<Option<Self>> {
+    pub fn inherit(flags: &ArchiveFlags, data_dir: &Path, service: String) -> anyhow::Result<Option<Self>> {
         let Some((location, recipient)) = flags.checked()? else { return Ok(None) };
-        Ok(Some(Self::new(Bucket::open_existing(location)?, location.trim_end_matches('/').to_owned(), recipient, flags, service)))
+        let bucket = Bucket::open_on_host(location, data_dir, false)?;
+        Ok(Some(Self::new(bucket, location.trim_end_matches('/').to_owned(), recipient, flags, service)))
     }
 
     /// Archives to an open `bucket`. `flags` supply the retention, the timers and the tenants' endpoints.

@@ -32,6 +32,9 @@ pub struct Saved {
     pub service: Option<Settings>,
     /// The last settings that this host ran with while they were the service's.
     pub agreed: Option<Settings>,
+    /// The service is new, and its operator has chosen neither an archive nor `--no-archive`.
+    #[serde(rename = "undecided", skip_serializing_if = "std::ops::Not::not")]
+    pub is_undecided: bool,
 }
 
 /// Why a host cannot archive to the service's location.
@@ -104,7 +107,7 @@ mod tests {
 
     #[test]
     fn only_the_host_that_changes_the_location_abandons_the_old_one() {
-        let saved = |service: &str| Saved { service: Some(at(service)), agreed: Some(at("a")) };
+        let saved = |service: &str| Saved { service: Some(at(service)), agreed: Some(at("a")), is_undecided: false };
         assert_eq!(saved("a").abandoned_location(&at("b")), Some("a"));
         for (service, own) in [("a", "a/"), ("b", "b"), ("b", "a"), ("", "a")] {
             assert_eq!(saved(service).abandoned_location(&at(own)), None, "{service} {own}");

@@ -212,7 +212,7 @@ pub struct Run {
     /// Further node agents to hand out, as DIR/ARCHITECTURE/wheelhouse-node. Use the same files on every host.
     #[arg(long, env = "WHEELHOUSE_AGENTS", value_name = "DIR")]
     pub agents: Option<PathBuf>,
-    /// Run without backups. Without this flag and --archive, the host uses the service's archive.
+    /// Run without backups and audit logs. A new service needs this flag or --archive. Other hosts default to the service's archive.
     #[arg(long)]
     pub no_archive: bool,
     #[command(flatten)]

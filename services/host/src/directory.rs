@@ -9,6 +9,7 @@
 //! quarantine/        files of replicas whose assignment disappeared
 //! witnessed.json     how far the other hosts' databases have come
 //! enrolment.json     the uid of this host's Host object             service.json the service's settings, as last known
+//! archive-mount      the mount point of the archive's folder, if it has one
 //! accounts/          the settings of the accounts that have a replica here, as last known; also audit-policies/ and destinations/
 //! spool/REPLICA/     audit events that are not in the bucket yet
 //! audit/CLUSTER/     a cluster's audit log, as far as its requests came here

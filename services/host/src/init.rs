@@ -63,6 +63,7 @@ pub fn init(flags: &Init) -> anyhow::Result<()> {
         ClusterBundle::with_authority(ClusterId::system(), &authority, &RsaKey::generate()?, now).context("failed to create the system cluster's keys")?;
     let mut cluster = bootstrap::system_cluster_object(Member { replica_id: ReplicaId(1), host: host.name.clone() });
     ClusterKind::default(&mut cluster);
+    crate::service_settings::demand_choice(&directory)?;
     create(&directory, &host, &bundle, SealingKey::generate()?, &cluster)
 }
 

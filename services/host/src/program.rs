@@ -27,6 +27,9 @@ pub async fn run(cli: Cli) -> anyhow::Result<()> {
                 None => init::init(&flags)?,
             }
             print_next_steps(&flags.identity);
+            if flags.recover.is_none() {
+                eprintln!("Backups:     its first start needs --archive and --recovery-public-key, or --no-archive");
+            }
             eprintln!("Sign up:     wheelhouse signup --invitation {}", invitation_code(&flags.identity.data_dir)?);
             Ok(())
         }

@@ -32,6 +32,9 @@ const RETRY: Duration = Duration::from_secs(1);
 
 const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
 
+const NEEDS_CHOICE: &str = "a new service needs an archive for its backups; pass --archive and --recovery-public-key (with the package: set them in \
+                            /etc/wheelhouse/host.env), or pass --no-archive to run without backups and audit logs";
+
 /// One process's settings, and its part in keeping the service's.
 pub struct Follower {
     own: Settings,
@@ -53,7 +56,12 @@ pub(crate) fn known(directory: &Directory) -> Option<Settings> {
 
 /// Saves the settings that came with the answer to a join.
 pub(crate) fn inherit(directory: &Directory, service: Option<Settings>) -> Result<(), DirectoryError> {
-    directory.write_json(FILE, &Saved { service, agreed: None })
+    directory.write_json(FILE, &Saved { service, ..Saved::default() })
+}
+
+/// Makes the first start of a new service choose between an archive and none.
+pub(crate) fn demand_choice(directory: &Directory) -> Result<(), DirectoryError> {
+    directory.write_json(FILE, &Saved { is_undecided: true, ..Saved::default() })
 }
 
 impl Follower {
@@ -62,16 +70,21 @@ impl Follower {
         let mut saved: Saved = directory.read_json_or_default(FILE)?;
         let given = of_flags(flags)?;
         let has_flags = given.is_some();
+        anyhow::ensure!(has_flags || !saved.is_undecided, NEEDS_CHOICE);
         if saved.service.is_none() && has_flags {
+            saved.is_undecided = false;
             // Other hosts may join before the system cluster has its first objects.
             saved.service.clone_from(&given);
             save(directory, &saved);
         }
         let own = given.or_else(|| saved.service.clone()).unwrap_or_default();
         let opened = match &own.archive {
-            None => Ok(None),
-            Some(archive) if has_flags => Backups::open(&as_flags(archive, &flags.archive), service),
-            Some(archive) => Backups::inherit(&as_flags(archive, &flags.archive), service),
+            None => {
+                tracing::warn!("running without an archive: there are no backups and no audit logs, and a deleted cluster is gone for good");
+                Ok(None)
+            }
+            Some(archive) if has_flags => Backups::open(&as_flags(archive, &flags.archive), directory.root(), service),
+            Some(archive) => Backups::inherit(&as_flags(archive, &flags.archive), directory.root(), service),
         };
         let (backups, is_unusable) = match opened {
             Err(error) if !has_flags => {
@@ -136,7 +149,7 @@ impl Follower {
         host.vitals.send_if_modified(|vitals| std::mem::replace(&mut vitals.archive_gap, gap) != gap);
 
         let agreed = if gap.is_none() && self.own == service { Some(service.clone()) } else { self.saved.agreed.clone() };
-        let next = Saved { service: Some(service), agreed };
+        let next = Saved { service: Some(service), agreed, is_undecided: false };
         if next != self.saved {
             if next.service.as_ref() != Some(&self.own) {
                 tracing::warn!("this host's archive settings differ from the service's; restart it with the service's, or without any");
@@ -205,4 +218,25 @@ fn as_flags(archive: &Archive, given: &ArchiveFlags) -> ArchiveFlags {
     flags.archive_daily_days = archive.daily_days;
     flags.tenant_bucket_endpoints.clone_from(&archive.tenant_bucket_endpoints);
     flags
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+    use crate::config::{Cli, Command};
+
+    #[test]
+    fn only_the_first_start_of_a_new_service_must_choose() {
+        let folder = tempfile::tempdir().unwrap();
+        let directory = Directory::new(folder.path());
+        let start = |flags: &[&str]| {
+            let Some(Command::Run(run)) = Cli::parse_from([&["wheelhouse-host", "run", "--data-dir=d"], flags].concat()).command else { panic!() };
+            Follower::start(&directory, &run, String::new()).err().map(|error| error.to_string())
+        };
+        assert_eq!(start(&[]), None, "an earlier release has created this service");
+        demand_choice(&directory).unwrap();
+        assert_eq!([start(&[]), start(&["--no-archive"]), start(&[])], [Some(NEEDS_CHOICE.to_owned()), None, None]);
+    }
 }

@@ -1,6 +1,6 @@
 //! A cluster's audit policy: auditors read it, and owners edit it.
 
-use axum::extract::{Path, Query};
+use axum::extract::{Path, Query, State};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
@@ -17,6 +17,7 @@ use super::parts::{card, choice, done, hidden, trouble};
 use super::session::Session;
 use crate::logs::audit_policy;
 use crate::problem::Problem;
+use crate::state::App;
 
 /// The YAML parser takes quadratic time for nested brackets.
 const MAX_BRACKETS: usize = 1000;
@@ -82,9 +83,9 @@ pub async fn page(session: Session, Path(name): Path<String>, Query(after): Quer
     Ok(shown(&page, &fields, after.done.as_deref(), None))
 }
 
-pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Fields>) -> Result<Response, Problem> {
+pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Fields>) -> Result<Response, Problem> {
     let page = ClusterPage::find(&form.holder, &name).await?;
-    let saved = async { audit_policy::set(&form.holder.caller, &page.stored, form.fields.request()?).await };
+    let saved = async { audit_policy::set(&app, &form.holder.caller, &page.stored, form.fields.request()?).await };
     Ok(match saved.await {
         Ok(_) => Redirect::to(&format!("/clusters/{}/audit-policy?done=access-changed", page.cluster.name)).into_response(),
         Err(problem) => shown(&page, &form.fields, None, Some(&problem)),

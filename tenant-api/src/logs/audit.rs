@@ -28,6 +28,9 @@ const MAX_BYTES: usize = 8 << 20;
 /// Covers the longest `wait`, and ends before a client's own minute.
 const TIMEOUT: Duration = Duration::from_secs(50);
 
+/// A host that keeps no logs says so at once.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
+
 /// Searches of one account in this process, followers included. Each may hold a page.
 const MAX_SEARCHES: usize = 32;
 
@@ -51,6 +54,15 @@ async fn relay(app: &App, caller: &Caller, cluster: Option<&Cluster>, query: &Au
         record::follows();
     }
     Ok(([(CONTENT_TYPE, "application/json"), (CACHE_CONTROL, "no-store")], search(app, caller, cluster, query).await?).into_response())
+}
+
+/// Fails with 409 if the service keeps no audit logs. An outage of the bucket does not count, because hosts keep events meanwhile.
+pub(super) async fn require_logs(app: &App, caller: &Caller) -> Result<(), Problem> {
+    let (path, query) = (account_path(caller.id()), AuditQuery { limit: Some(1), ..AuditQuery::default() });
+    match tokio::time::timeout(PROBE_TIMEOUT, get(&app.system, &path, &query)).await {
+        Ok(Err(problem)) if problem.status == 409 => Err(Problem::conflict(format!("cannot turn strict mode on: {}", problem.detail))),
+        _ => Ok(()),
+    }
 }
 
 /// A page of the cluster's log, or of the account's for `None`.

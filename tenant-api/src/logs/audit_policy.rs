@@ -13,6 +13,7 @@ use crate::clusters::{OnCluster, WRITE_ATTEMPTS};
 use crate::pages::Sent;
 use crate::problem::Problem;
 use crate::record;
+use crate::state::App;
 
 const WHAT: &str = "audit policy";
 
@@ -29,7 +30,7 @@ pub(crate) async fn read(caller: &Caller, cluster: &Cluster) -> Result<AuditPoli
 }
 
 /// Replaces the policy and `strict`. The default of both is stored as no object.
-pub(crate) async fn set(caller: &Caller, cluster: &Cluster, request: AuditPolicyRequest) -> Result<AuditPolicy, Problem> {
+pub(crate) async fn set(app: &App, caller: &Caller, cluster: &Cluster, request: AuditPolicyRequest) -> Result<AuditPolicy, Problem> {
     if let Some(document) = &request.policy {
         Policy::parse(document).map_err(|error| Problem::invalid("policy", error.to_string()))?;
     }
@@ -41,6 +42,9 @@ pub(crate) async fn set(caller: &Caller, cluster: &Cluster, request: AuditPolicy
         let before = old.as_ref().map(|old| old.spec.clone()).unwrap_or_default();
         if before == spec {
             return Ok(public(spec));
+        }
+        if spec.strict {
+            super::audit::require_logs(app, caller).await?;
         }
         // Conditional, so that the recorded difference is the one that was made.
         let written = match old {
@@ -73,11 +77,11 @@ pub async fn get(OnCluster(_, caller, cluster): OnCluster) -> Result<Json<AuditP
 }
 
 /// `PUT /v1/clusters/{name}/audit-policy`
-pub async fn put(OnCluster(_, caller, cluster): OnCluster, sent: Sent<AuditPolicyRequest>) -> Result<Json<AuditPolicy>, Problem> {
-    set(&caller, &cluster, sent.read()?).await.map(Json)
+pub async fn put(OnCluster(app, caller, cluster): OnCluster, sent: Sent<AuditPolicyRequest>) -> Result<Json<AuditPolicy>, Problem> {
+    set(&app, &caller, &cluster, sent.read()?).await.map(Json)
 }
 
 /// `DELETE /v1/clusters/{name}/audit-policy`
-pub async fn delete(OnCluster(_, caller, cluster): OnCluster) -> Result<StatusCode, Problem> {
-    set(&caller, &cluster, AuditPolicyRequest::default()).await.map(|_| StatusCode::NO_CONTENT)
+pub async fn delete(OnCluster(app, caller, cluster): OnCluster) -> Result<StatusCode, Problem> {
+    set(&app, &caller, &cluster, AuditPolicyRequest::default()).await.map(|_| StatusCode::NO_CONTENT)
 }

@@ -26,9 +26,8 @@ variable "api_certificate_secret_arn" {
 }
 
 variable "recovery_public_key" {
-  description = "The line that `wheelhouse-host recovery-key --out FILE` prints. Without it the service keeps no backups."
+  description = "The line that `wheelhouse-host recovery-key --out FILE` prints."
   type        = string
-  default     = ""
 }
 
 variable "hosted_zone_id" {

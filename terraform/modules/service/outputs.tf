@@ -29,7 +29,7 @@ output "backups_bucket" {
 }
 
 output "archive_url" {
-  description = "Where the hosts archive their clusters. Empty without `recovery_public_key`."
+  description = "Where the hosts archive their clusters."
   value       = local.archive_url
 }
 

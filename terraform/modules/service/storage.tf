@@ -9,14 +9,7 @@ locals {
   region = split(":", aws_kms_key.service.arn)[3]
 
   recovery_public_key = trimspace(var.recovery_public_key)
-  archive_url         = local.recovery_public_key == "" ? "" : "s3://${aws_s3_bucket.backups.bucket}/archive"
-}
-
-check "backups" {
-  assert {
-    condition     = local.recovery_public_key != ""
-    error_message = "Backups are off, so losing two hosts at once loses every cluster. Run `wheelhouse-host recovery-key --out FILE` and set recovery_public_key."
-  }
+  archive_url         = "s3://${aws_s3_bucket.backups.bucket}/archive"
 }
 
 resource "aws_kms_key" "service" {

@@ -92,13 +92,12 @@ variable "open_sign_up" {
 }
 
 variable "recovery_public_key" {
-  description = "Turns backups on. The line that `wheelhouse-host recovery-key --out FILE` prints. Keep FILE outside this account: a recovery needs it."
+  description = "The key for the backups: the line that `wheelhouse-host recovery-key --out FILE` prints. Keep FILE outside this account: a recovery needs it."
   type        = string
-  default     = ""
   nullable    = false
 
   validation {
-    condition     = can(regex("^(wheelhouse-recovery-public-1:[A-Za-z0-9_=-]+)?$", trimspace(var.recovery_public_key)))
+    condition     = can(regex("^wheelhouse-recovery-public-1:[A-Za-z0-9_=-]+$", trimspace(var.recovery_public_key)))
     error_message = "The key must be the public one, which starts with wheelhouse-recovery-public-1. Never give Terraform the key file."
   }
 }

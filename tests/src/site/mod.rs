@@ -202,7 +202,7 @@ impl Site {
         }
         self.run(namespace, "wheelhouse-host", &format!("credentials api-certificate --data-dir {host} --names {HAPROXY} --out {api}")).ok();
 
-        self.launch(Some(machine), "host", &binary("wheelhouse-host"), &format!("run --data-dir {host}"));
+        self.launch(Some(machine), "host", &binary("wheelhouse-host"), &format!("run --data-dir {host} --no-archive"));
         // The writers never pause, so each drain takes all of its time.
         let flags = format!(
             "--host 127.0.0.1:6445 --credentials {host}/credentials/endpoint --data-dir {endpoint} --metrics-listen 0.0.0.0:9443 \

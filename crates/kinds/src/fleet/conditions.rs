@@ -37,6 +37,8 @@ pub mod reason {
     pub const UP_TO_DATE: &str = "UpToDate";
     /// Uploads fail or cannot keep up; the message says since when and why.
     pub const BEHIND: &str = "Behind";
+    /// The service has no archive.
+    pub const NO_ARCHIVE: &str = "NoArchive";
     /// Each volume has a copy, and none is late.
     pub const COPIED: &str = "Copied";
     /// A volume waits for its first copy, or no leader has reported.
@@ -103,6 +105,11 @@ pub mod reason {
 
 pub fn find<'a>(conditions: &'a [Condition], kind: &str) -> Option<&'a Condition> {
     conditions.iter().find(|c| c.type_ == kind)
+}
+
+/// The condition `Archived`, unless it only says that the service has no archive.
+pub fn archived(conditions: &[Condition]) -> Option<&Condition> {
+    find(conditions, ARCHIVED).filter(|archived| archived.reason != reason::NO_ARCHIVE)
 }
 
 pub fn is_true(conditions: &[Condition], kind: &str) -> bool {

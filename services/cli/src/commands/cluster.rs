@@ -273,7 +273,7 @@ pub async fn ready(api: &Api, name: &str, limit: Duration) -> Result<Reply<types
 
 /// A deletion waits for the last upload, or has given up on it.
 fn archive_problem(cluster: &types::Cluster) -> Option<&str> {
-    Some(&cluster.conditions.iter().find(|condition| condition.type_ == "Archived" && condition.status == "False")?.message)
+    Some(&wheelhouse_kinds::fleet::conditions::archived(&cluster.conditions).filter(|archived| archived.status == "False")?.message)
 }
 
 /// What a deletion waits for, while the cluster's node groups may still be copying their volumes.

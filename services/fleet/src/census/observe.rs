@@ -87,7 +87,9 @@ pub(super) fn cluster(cluster: &Cluster) -> (ClusterState, Vec<Fault>) {
     if let Some(deleted) = cluster.metadata.deletion_timestamp.as_ref().filter(|_| !cluster.is_system()) {
         return (ClusterState::Deleting, vec![Fault::new(DELETING, deletion_waits_for(cluster), timestamp(deleted))]);
     }
-    let unarchived = find(ARCHIVED).filter(|_| archiving::failure(cluster).is_some());
+    // A service without an archive needs one alert, and not one for each cluster.
+    let is_fault = |archived: &&Condition| archiving::failure(cluster).is_some() || (archived.reason == reason::NO_ARCHIVE && cluster.is_system());
+    let unarchived = find(ARCHIVED).filter(is_fault);
     let mut faults: Vec<Fault> = unarchived.map(|archived| Fault::of(ARCHIVED, archived)).into_iter().collect();
     // The reason also covers a suspended tenant.
     if cluster.spec.suspended || find(READY).is_some_and(|ready| ready.reason == reason::SUSPENDED) {

@@ -14,6 +14,7 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde_json::json;
+use wheelhouse_base::release::Release;
 use wheelhouse_kinds::fleet::cluster::backup::OriginKind;
 use wheelhouse_kinds::fleet::conditions::{self, ARCHIVED, Reading, reason};
 use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica, Host, SYSTEM_NAMESPACE, annotations};
@@ -108,9 +109,22 @@ impl Subject<'_> {
     }
 }
 
-/// A cluster's condition `Archived`.
+/// A cluster's condition `Archived`, if the service has an archive.
 pub fn condition(cluster: &Cluster) -> Option<&Condition> {
-    conditions::find(&cluster.status.as_ref()?.conditions, ARCHIVED)
+    conditions::archived(&cluster.status.as_ref()?.conditions)
+}
+
+/// Whether a condition `Archived` was written while the service had an archive and it has none now, or the reverse.
+pub(super) fn is_outdated(subject: &Subject<'_>, archived: &Condition) -> bool {
+    if archived.reason == reason::NO_ARCHIVE { absence(subject).is_none() } else { !subject.has_archive() }
+}
+
+/// The condition in a service without an archive. It waits for the last older program, which would take any such condition for an archive.
+fn absence(subject: &Subject<'_>) -> Option<Reading<'static>> {
+    let level = crate::level::of(subject.view);
+    let is_upgraded = level.level >= Release::CURRENT || level.upgraded_since.is_some();
+    let message = "the service has no archive, so nothing is backed up and a deletion is final; ask the operator to set one up";
+    (is_upgraded && !subject.has_archive()).then(|| reading(Some(false), reason::NO_ARCHIVE, message))
 }
 
 /// Why the service's archive lacks changes of a cluster. A failure of the tenant's own bucket does not count.
@@ -128,7 +142,7 @@ pub fn needs_upload(cluster: &Cluster, is_whole: bool) -> bool {
 /// The next value of the condition. `None` leaves it as it is.
 pub(super) fn archived(subject: &Subject<'_>) -> Option<Reading<'static>> {
     if !subject.has_archive() {
-        return None;
+        return absence(subject);
     }
     if subject.is_suspended() || subject.cluster.is_deleting() {
         return match last_upload(subject) {

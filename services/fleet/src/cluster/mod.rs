@@ -367,7 +367,7 @@ fn cluster_of_replica(_: &View, change: &ObjectChange) -> Vec<Key> {
 }
 
 fn clusters_if_settings_changed(view: &View, change: &ObjectChange) -> Vec<Key> {
-    if change.reference.key != Key::new(SYSTEM_NAMESPACE, SERVICE_SETTINGS) {
+    if ![SERVICE_SETTINGS, wheelhouse_kinds::fleet::level::NAME].iter().any(|name| change.reference.key == Key::new(SYSTEM_NAMESPACE, *name)) {
         return Vec::new();
     }
     view.records(&CLUSTERS, None).map(|r| r.key.clone()).collect()

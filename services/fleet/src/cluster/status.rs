@@ -61,7 +61,7 @@ pub(super) fn report(subject: &Subject<'_>, decision: &Decision, cx: &Context<'_
     let hold = super::hold::reading(&subject.cluster, leader.map(|leader| &**leader)).filter(|_| !subject.is_suspended());
     conditions.retain(|condition| condition.type_ != conditions::CONTROLLERS_HELD || hold.is_some());
     conditions.retain(|condition| condition.type_ != WITHIN_LIMITS || within_limits.is_some());
-    conditions.retain(|condition| condition.type_ != ARCHIVED || subject.has_archive());
+    conditions.retain(|condition| condition.type_ != ARCHIVED || !super::archiving::is_outdated(subject, condition));
     let volumes = super::volume_copies::reading(subject, leader.map(|leader| &**leader));
     conditions.retain(|condition| condition.type_ != conditions::VOLUMES_COPIED || volumes.is_some());
     let not_applied = super::settings::not_applied(&subject.cluster);

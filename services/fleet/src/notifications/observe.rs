@@ -5,7 +5,7 @@ use std::time::Duration;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::fleet::cluster::settings::table::EXPIRES_AT;
-use wheelhouse_kinds::fleet::conditions::{self, ARCHIVED, CONTROLLERS_HELD, DEGRADED, READY, WITHIN_LIMITS, WITHIN_QUOTA, reason};
+use wheelhouse_kinds::fleet::conditions::{self, CONTROLLERS_HELD, DEGRADED, READY, WITHIN_LIMITS, WITHIN_QUOTA, reason};
 use wheelhouse_kinds::fleet::node_group::reason::{CLUSTER_NOT_READY, CLUSTER_UNREACHABLE};
 use wheelhouse_kinds::fleet::{ApiKey, Cluster, NodeGroup};
 use wheelhouse_kinds::time::{api_time, timestamp};
@@ -187,7 +187,7 @@ impl Kind {
         let present = |what: &str, condition: &Condition| Finding::Present(format!("cluster {} {what}: {}", cluster.name(), condition.message));
         if self == Self::ArchiveBehind {
             // A cluster that has stopped can still lack its last upload.
-            return match find(ARCHIVED) {
+            return match conditions::archived(&status.conditions) {
                 Some(archived) if archived.status == "False" => present("is behind with its backup", archived),
                 Some(archived) if archived.status != "True" => Finding::Unknown,
                 _ => Finding::Absent("the backup is no longer behind"),

@@ -14,7 +14,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// Prints `ok`, `foreign` if the location belongs to another service than the one in `data_dir`, or why it cannot be used now.
 /// Fails only for a location or settings that can never work.
 pub async fn run(location: &str, data_dir: Option<&Path>) -> anyhow::Result<()> {
-    let bucket = Bucket::open(location)?;
+    let bucket = data_dir.map_or_else(|| Bucket::open(location), |data_dir| Bucket::open_on_host(location, data_dir, true))?;
     let service = match data_dir.map(Directory::new) {
         Some(directory) => Some(directory.authority(&directory.keys()?)?.hash()),
         None => None,

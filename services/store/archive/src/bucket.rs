@@ -139,6 +139,12 @@ impl Bucket {
         Ok(Self::at(location, Remote::open_existing(location)?))
     }
 
+    /// Like [`Self::open`] if it `may_create` a folder, and else like [`Self::open_existing`]. The host remembers in `data_dir` that a folder is on
+    /// a mount, and requests fail while that is missing.
+    pub fn open_on_host(location: &str, data_dir: &std::path::Path, may_create: bool) -> Result<Self, OpenError> {
+        Ok(Self::at(location, Remote::open_on_host(location, data_dir, may_create)?))
+    }
+
     fn at(location: &str, objects: Remote) -> Self {
         let is_folder = location.starts_with("file:") || !location.contains("://");
         Self { clock_jump: is_folder.then(Arc::default), ..Self::new(Arc::new(objects)) }

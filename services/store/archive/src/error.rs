@@ -7,6 +7,8 @@ use object_store::client::{HttpError, HttpErrorKind};
 use wheelhouse_base::phrases::RESTORABLE_PERIODS;
 use wheelhouse_base::{Moment, Span};
 
+use crate::mount::NotMounted;
+
 /// The spans that a message lists at most, newest last.
 const LISTED_SPANS: usize = 8;
 
@@ -75,6 +77,7 @@ fn public_cause(error: &(dyn Error + Send + Sync + 'static)) -> String {
         Some(HttpErrorKind::Connect) => Some("cannot connect".to_owned()),
         Some(HttpErrorKind::Timeout) => Some("timed out".to_owned()),
         _ if error.is::<NoSuchBucket>() => Some(error.to_string()),
+        _ if error.is::<NotMounted>() => Some("its folder is not mounted".to_owned()),
         _ if is_wrong_region(&error.to_string()) => Some("the bucket is in another region than the configured one".to_owned()),
         _ => error_code(&error.to_string()).map(str::to_owned),
     };

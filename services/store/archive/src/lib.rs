@@ -41,6 +41,7 @@ mod counted;
 mod envelope;
 mod error;
 mod escrow;
+mod mount;
 mod names;
 mod objects;
 mod pending;

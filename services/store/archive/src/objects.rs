@@ -19,6 +19,7 @@ use url::Url;
 use wheelhouse_base::Timestamp;
 
 use crate::error::{NoSuchBucket, chain, error_code};
+use crate::mount::Mount;
 use crate::names::is_part;
 use crate::shared_folder::{self, SharedFolder};
 use crate::stall::StallConnector;
@@ -102,6 +103,8 @@ pub(crate) struct Remote {
     uploads: Arc<Semaphore>,
     downloads: Arc<Semaphore>,
     max_listed: usize,
+    /// Checked before each request, because a mount can go at any time.
+    mount: Option<Arc<Mount>>,
 }
 
 #[derive(Clone)]
@@ -126,9 +129,15 @@ impl Remote {
         Ok(Self::new(Store::Shared(Arc::new(SharedFolder::new(folder))), Handle::current(), usize::MAX))
     }
 
+    pub(crate) fn open_on_host(location: &str, data_dir: &std::path::Path, may_create: bool) -> Result<Self, OpenError> {
+        let mount = folder_of(location).map(|folder| Arc::new(Mount::new(&folder, data_dir)));
+        let creates = may_create && mount.as_ref().is_none_or(|mount| mount.check().is_ok());
+        Ok(Self { mount, ..if creates { Self::open(location)? } else { Self::open_existing(location)? } })
+    }
+
     pub(crate) fn new(store: Store, runtime: Handle, max_listed: usize) -> Self {
         let [requests, uploads, downloads] = [MAX_REQUESTS, MAX_TRANSFERS, MAX_TRANSFERS].map(|permits| Arc::new(Semaphore::new(permits)));
-        Self { store, runtime, requests, uploads, downloads, max_listed }
+        Self { store, runtime, requests, uploads, downloads, max_listed, mount: None }
     }
 
     fn queue_for(&self, body: &Bytes) -> &Arc<Semaphore> {
@@ -146,10 +155,14 @@ impl Remote {
         F: Future<Output = object_store::Result<T>> + Send + 'static,
     {
         let permit = Arc::clone(queue).acquire_owned().await.expect("the semaphore is never closed");
-        let store = self.store.clone();
+        let (store, mount) = (self.store.clone(), self.mount.clone());
         let path = Path::from(name);
         let task = self.runtime.spawn(async move {
             let _permit = permit;
+            if let Some(mount) = mount {
+                let checked = tokio::task::spawn_blocking(move || mount.check()).await?;
+                checked.map_err(|error| object_store::Error::Generic { store: "folder", source: error.into() })?;
+            }
             let store = match store {
                 Store::Open(store) => store,
                 Store::Shared(folder) => folder.store().await?,

@@ -61,7 +61,7 @@ fn require_on_both(caller: &Caller, source: &str, target: &str) -> Result<(), Pr
 }
 
 fn has_archived_condition(cluster: &Cluster) -> bool {
-    cluster.status.as_ref().is_some_and(|status| conditions::find(&status.conditions, conditions::ARCHIVED).is_some())
+    cluster.status.as_ref().is_some_and(|status| conditions::archived(&status.conditions).is_some())
 }
 
 fn no_archive(cluster: &Cluster) -> Problem {

@@ -85,9 +85,9 @@ fn view(cluster: &PublicCluster, status: &Result<Backup, Problem>, copies: &Resu
     }
 }
 
-/// The `Archived` condition. A service without an archive does not report it.
+/// The `Archived` condition, if the service has an archive.
 pub fn archived(cluster: &PublicCluster) -> Option<&Condition> {
-    conditions::find(&cluster.conditions, conditions::ARCHIVED)
+    conditions::archived(&cluster.conditions)
 }
 
 fn archive(cluster: &PublicCluster, status: Option<&Backup>) -> Markup {

@@ -69,16 +69,13 @@ run "boot_settings" {
 }
 
 run "without_a_recovery_key" {
+  command = plan
+
   variables {
     recovery_public_key = ""
   }
 
-  expect_failures = [check.backups]
-
-  assert {
-    condition     = alltrue([for template in aws_launch_template.host : strcontains(base64decode(template.user_data), "ARCHIVE_URL=''\n")])
-    error_message = "Hosts must start without an archive."
-  }
+  expect_failures = [var.recovery_public_key]
 }
 
 run "private_key" {

@@ -241,6 +241,27 @@ fn archived_is_unknown_until_a_leader_has_a_backup() {
 }
 
 #[test]
+fn service_without_an_archive_says_so_once_no_older_program_runs_and_until_it_has_one() {
+    use wheelhouse_kinds::fleet::level::{NAME, ServiceLevel};
+    let mut world = running();
+    let reason = |world: &World| Some(wheelhouse_kinds::fleet::conditions::find(&world.cluster().status?.conditions, ARCHIVED)?.reason.clone());
+    for (level, expected) in [(ServiceLevel::OLDEST, None), (ServiceLevel::NEWEST, Some("NoArchive"))] {
+        let metadata = json!({"name": NAME, "namespace": SYSTEM_NAMESPACE});
+        world.put(CONFIG_MAPS, json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": level.data()}));
+        world.settle();
+        assert_eq!(reason(&world).as_deref(), expected);
+    }
+    assert!(world.condition(ARCHIVED).0 == "False" && archiving::condition(&world.cluster()).is_none());
+    world.has_archive = true;
+    world.settle();
+    assert_eq!(reason(&world).as_deref(), Some(reason::UP_TO_DATE));
+    world.has_archive = false;
+    world.settle();
+    world.delete();
+    assert!(world.moving() == 0 && !world.is_offered(), "a deletion waits for no upload");
+}
+
+#[test]
 fn system_leader_without_the_archive_deletes_as_the_service_settings_say() {
     for archive in [json!({"location": "s3://backups"}), Value::Null] {
         let mut world = archived();
