@@ -239,7 +239,7 @@ fn reconnect(records: &mut Records, key: &Bytes, claim: &Value, past: &Snapshot,
 }
 
 /// Every leader that continues a restore comes to the same uid.
-pub(super) fn derived_uid(seed: &str) -> String {
+pub fn derived_uid(seed: &str) -> String {
     let digest = wheelhouse_pki::sha256_hex(seed.as_bytes());
     uuid::Uuid::try_parse(&digest[..32]).expect("32 hexadecimal digits are a UUID").to_string()
 }

@@ -9,19 +9,19 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use wheelhouse_base::{Backoff, Revision, Timestamp};
 use wheelhouse_kinds::core::persistentvolume::copies::departure::{self, LEAVING_ANNOTATION, Progress, REQUEST_ANNOTATION};
-use wheelhouse_kinds::core::persistentvolume::copies::{CopyId, Mode, Volume, is_unreachable, mounts};
+use wheelhouse_kinds::core::persistentvolume::copies::{CopyId, Mode, Volume, VolumeCopy, is_unreachable, mounts};
 use wheelhouse_kinds::core::persistentvolume::node_disk::{self, Step};
 use wheelhouse_kinds::core::persistentvolume::trash::{KEEP_ANNOTATION, NODE_ANNOTATION};
 use wheelhouse_kinds::core::persistentvolumeclaim::backup::volume_name;
 use wheelhouse_kinds::time::timestamp;
-use wheelhouse_maintenance::volume_copies::{self as volumes, CLAIMS_PREFIX, NODES_PREFIX, VOLUMES_PREFIX};
+use wheelhouse_maintenance::volume_copies::{self as volumes, CLAIMS_PREFIX, NODES_PREFIX, PODS_PREFIX, VOLUMES_PREFIX};
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::{KeyRange, KeyValue, Snapshot, Txn};
 use wheelhouse_objects::stored;
 
 use crate::keys::FROZEN;
+use crate::rules::derived_uid;
 
-const PODS_PREFIX: &str = "/registry/core/pods/";
 /// From the order of a last copy that has failed to the next. The pods are down meanwhile.
 const RETRY: Backoff = Backoff { first: Duration::from_secs(30), max: Duration::from_secs(600) };
 /// A node that has not begun by then is reported. It copies one volume at a time.
@@ -53,7 +53,7 @@ pub(super) struct Handover {
 enum State {
     Working,
     Failed(String),
-    Copied(CopyId),
+    Copied(VolumeCopy),
 }
 
 impl Departures {
@@ -111,7 +111,7 @@ impl Departures {
         let copies = &volume.copies;
         let since_order = copies.ordered_at.as_ref().map_or(Duration::MAX, |at| now.since(timestamp(at)));
         let reached = match (volume.leaving, &copies.failure, &copies.last) {
-            (Some(last), None, Some(copy)) if last > 0 && copies.ended >= last && writers.is_empty() => State::Copied(copy.id.clone()),
+            (Some(last), None, Some(copy)) if last > 0 && copies.ended >= last && writers.is_empty() => State::Copied(copy.clone()),
             _ if is_unreachable(node) => State::Failed(format!("its node {} has stopped reporting", volume.node)),
             (None, ..) => {
                 next.leaving = Some(0);
@@ -145,13 +145,11 @@ impl Departures {
 }
 
 impl Handover {
-    fn of(state: &Snapshot, volume: &Volume, copy: CopyId) -> Option<Self> {
+    fn of(state: &Snapshot, volume: &Volume, copy: VolumeCopy) -> Option<Self> {
         let (claim_key, volume_key) = (claim_key(volume), format!("{VOLUMES_PREFIX}{}", volume.name));
         let (claim, record) = (state.get(claim_key.as_bytes())?, state.get(volume_key.as_bytes())?);
         let mut old = volumes::decode(record);
-        let digest = wheelhouse_pki::sha256_hex(copy.to_string().as_bytes());
-        let uid = uuid::Uuid::try_parse(&digest[..32]).expect("32 hexadecimal digits are a UUID");
-        let successor = departure::successor(&volumes::decode(claim), &old, &copy, &uid.to_string());
+        let successor = departure::successor(&volumes::decode(claim), &old, &copy, &derived_uid(&copy.id.to_string()));
         if old["spec"]["persistentVolumeReclaimPolicy"] == "Retain" {
             old["metadata"]["annotations"].as_object_mut()?.remove(LEAVING_ANNOTATION);
         } else {
@@ -161,7 +159,7 @@ impl Handover {
         let unchanged =
             Txn::default().if_mod_revision(claim_key.clone(), claim.mod_revision).if_mod_revision(volume_key.clone(), record.mod_revision);
         let txn = unchanged.if_mod_revision(FROZEN, 0).put(claim_key, stored::encode(&successor)).put(volume_key, stored::encode(&old));
-        Some(Self { volume: volume.clone(), copy, txn })
+        Some(Self { volume: volume.clone(), copy: copy.id, txn })
     }
 }
 

@@ -4,15 +4,10 @@
 //! is bounded. Their MACs are not checked: a file is named by its hash, and a wrong key yields no JSON.
 
 use std::io::Read;
-use std::num::NonZeroU32;
 
 use aws_lc_rs::cipher::{AES_256, DecryptingKey, DecryptionContext, UnboundCipherKey};
-use aws_lc_rs::pbkdf2;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use salsa20::SalsaCore;
-use salsa20::cipher::StreamCipherCore;
-use salsa20::cipher::consts::U4;
 use serde::{Deserialize, Serialize};
 use wheelhouse_archive::ResticFile;
 
@@ -29,9 +24,6 @@ const MAC_BYTES: usize = 16;
 /// The AES key of a repository's files.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub(super) struct MasterKey(pub [u8; 32]);
-
-/// What Salsa20 mixes at once.
-type Block = [u32; 16];
 
 #[derive(Deserialize)]
 struct KeyFile {
@@ -98,58 +90,12 @@ impl MasterKey {
     }
 }
 
-/// The first 32 bytes of scrypt (RFC 7914), or `None` for parameters beyond the limits. aws-lc-rs does not export it.
+/// The first 32 bytes of scrypt, or `None` for parameters beyond the limits.
 pub(super) fn scrypt(password: &[u8], salt: &[u8], n: usize, r: usize, p: usize) -> Option<[u8; 32]> {
-    let is_bounded = (1..=MAX_SCRYPT_PASSES).contains(&p) && r > 0 && n.max(p).checked_mul(r)? <= MAX_SCRYPT_BYTES / 128;
-    if !is_bounded || !n.is_power_of_two() {
-        return None;
-    }
-    let derive = |salt: &[u8], out: &mut [u8]| pbkdf2::derive(pbkdf2::PBKDF2_HMAC_SHA256, NonZeroU32::MIN, salt, password, out);
-    let mut lanes = vec![0; p * r * 128];
-    derive(salt, &mut lanes);
-    let mut table: Vec<Block> = Vec::with_capacity(n * 2 * r);
-    for lane in lanes.chunks_exact_mut(r * 128) {
-        let mut state: Vec<Block> = lane.chunks_exact(64).map(words).collect();
-        let mut spare = state.clone();
-        table.clear();
-        for _ in 0..n {
-            table.extend_from_slice(&state);
-            mix(&state, &mut spare);
-            std::mem::swap(&mut state, &mut spare);
-        }
-        for _ in 0..n {
-            let row = state[2 * r - 1][0] as usize % n;
-            for (block, earlier) in state.iter_mut().zip(&table[row * 2 * r..]) {
-                *block = xor(block, earlier);
-            }
-            mix(&state, &mut spare);
-            std::mem::swap(&mut state, &mut spare);
-        }
-        lane.copy_from_slice(&Vec::from_iter(state.iter().flatten().flat_map(|word| word.to_le_bytes())));
-    }
+    let is_bounded = p <= MAX_SCRYPT_PASSES && n.is_power_of_two() && n.max(p).checked_mul(r)? <= MAX_SCRYPT_BYTES / 128;
+    let parameters = scrypt::Params::new(n.checked_ilog2().filter(|_| is_bounded)?.try_into().ok()?, r.try_into().ok()?, p.try_into().ok()?).ok()?;
     let mut key = [0; 32];
-    derive(&lanes, &mut key);
-    Some(key)
-}
-
-/// The RFC's scryptBlockMix.
-fn mix(input: &[Block], output: &mut [Block]) {
-    let mut chained = input[input.len() - 1];
-    for (index, block) in input.iter().enumerate() {
-        let mut bytes = Default::default();
-        SalsaCore::<U4>::from_raw_state(xor(&chained, block)).write_keystream_block(&mut bytes);
-        chained = words(&bytes);
-        output[index / 2 + index % 2 * (input.len() / 2)] = chained;
-    }
-}
-
-fn xor(one: &Block, other: &Block) -> Block {
-    std::array::from_fn(|index| one[index] ^ other[index])
-}
-
-fn words(bytes: &[u8]) -> Block {
-    let (words, _) = bytes.as_chunks::<4>();
-    std::array::from_fn(|index| u32::from_le_bytes(words[index]))
+    scrypt::scrypt(password, salt, &parameters, &mut key).ok().map(|()| key)
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@
 use serde_json::Value;
 use wheelhouse_meta::object::Object;
 
-use super::CopyId;
+use super::VolumeCopy;
 use crate::core::persistentvolumeclaim::backup::unbind;
 use crate::framework::backup::remove;
 
@@ -55,7 +55,7 @@ impl std::str::FromStr for Progress {
 }
 
 /// The claim that takes the place of `claim`, and waits for `copy`, the last one of its `volume`.
-pub fn successor(claim: &Value, volume: &Value, copy: &CopyId, uid: &str) -> Value {
+pub fn successor(claim: &Value, volume: &Value, copy: &VolumeCopy, uid: &str) -> Value {
     let earlier = claim.annotation(CONTINUES_ANNOTATION).into_iter().flat_map(|earlier| earlier.split(','));
     let continued: Vec<&str> = [volume.name()].into_iter().chain(earlier).take(MAX_CONTINUED).collect();
     let mut next = claim.clone();

@@ -81,7 +81,12 @@ impl VolumeCopy {
     /// Like [`CopyId::fill`], and keeps the claim off nodes without room.
     pub fn fill(&self, claim: &mut Value) {
         self.id.fill(claim);
-        claim["metadata"]["annotations"][BYTES_ANNOTATION] = self.bytes.to_string().into();
+        claim["metadata"]["annotations"][BYTES_ANNOTATION] = self.needed_bytes().to_string().into();
+    }
+
+    /// The room that its files take, without their holes.
+    pub fn needed_bytes(&self) -> u64 {
+        self.disk_bytes.map_or(self.bytes, |on_disk| on_disk.min(self.bytes))
     }
 }
 
@@ -90,7 +95,7 @@ pub fn last_copy(claim: &Value, volume: Option<&Value>) -> Option<VolumeCopy> {
     volume.and_then(|volume| Volume::of(volume, claim)?.copies.last).or_else(|| {
         let id = CopyId::source_of(claim)?;
         let bytes = claim["metadata"]["annotations"][BYTES_ANNOTATION].as_str().and_then(|bytes| bytes.parse().ok()).unwrap_or(0);
-        Some(VolumeCopy { time: api_time(wheelhouse_base::Timestamp::from_micros(id.number)), id, bytes, uploaded_bytes: 0, pause_millis: 0 })
+        Some(VolumeCopy { time: api_time(wheelhouse_base::Timestamp::from_micros(id.number)), id, bytes, disk_bytes: None, uploaded_bytes: 0, pause_millis: 0 })
     })
 }
 

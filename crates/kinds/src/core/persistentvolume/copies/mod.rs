@@ -89,6 +89,9 @@ pub struct VolumeCopy {
     pub time: Time,
     /// The sum of the files' sizes.
     pub bytes: u64,
+    /// What they took on the node's disk, if that is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disk_bytes: Option<u64>,
     pub uploaded_bytes: u64,
     pub pause_millis: u64,
 }
@@ -172,7 +175,7 @@ impl VolumeCopy {
     pub fn new(id: CopyId, done: &protocol::Done, now: Timestamp) -> Self {
         let age = i64::try_from(done.age_seconds).unwrap_or(i64::MAX);
         let time = api_time(Timestamp::from_secs(now.as_secs().saturating_sub(age).max(0)));
-        Self { id, time, bytes: done.bytes, uploaded_bytes: done.uploaded_bytes, pause_millis: done.pause_millis }
+        Self { id, time, bytes: done.bytes, disk_bytes: done.disk_bytes, uploaded_bytes: done.uploaded_bytes, pause_millis: done.pause_millis }
     }
 }
 

@@ -55,6 +55,9 @@ pub struct Done {
     /// Its snapshot, and the keys and indexes that restic has used, such as `index/ID`.
     pub files: Vec<String>,
     pub bytes: u64,
+    /// What the files took on the node's disk. An agent of 0.5.0 does not say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disk_bytes: Option<u64>,
     pub uploaded_bytes: u64,
     pub pause_millis: u64,
     /// The time since the volume had these files.
