@@ -12,6 +12,7 @@ use serde::de::DeserializeOwned;
 use tokio::time::{sleep, timeout};
 use wheelhouse_client::{ClientError, TransportError};
 use wheelhouse_kinds::core::persistentvolume::copies::protocol::{self, Done, PATH, Report, Ticket};
+use wheelhouse_kubelet::node::local_storage;
 
 use super::mirror::{Check, Disturbed, Mirror};
 use super::mirrors::Mirrors;
@@ -134,6 +135,8 @@ impl<'a> Copier<'a> {
         let (mut done, progress) = (Done::default(), relay.progress());
         (done.files, done.uploaded_bytes, done.bytes) = (progress.files.into_iter().collect(), progress.uploaded_bytes, captured.bytes);
         done.pause_millis = u64::try_from(captured.pause.as_micros().div_ceil(1000)).unwrap_or(u64::MAX);
+        let path = root.join(volume);
+        done.disk_bytes = blocking(move || Ok(local_storage::measure(&path).bytes)).await.ok();
         done.age_seconds = captured.at.elapsed().as_secs();
         Ok(done)
     }

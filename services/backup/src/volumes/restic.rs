@@ -91,7 +91,7 @@ impl MasterKey {
 }
 
 /// The first 32 bytes of scrypt, or `None` for parameters beyond the limits.
-pub(super) fn scrypt(password: &[u8], salt: &[u8], n: usize, r: usize, p: usize) -> Option<[u8; 32]> {
+fn scrypt(password: &[u8], salt: &[u8], n: usize, r: usize, p: usize) -> Option<[u8; 32]> {
     let is_bounded = p <= MAX_SCRYPT_PASSES && n.is_power_of_two() && n.max(p).checked_mul(r)? <= MAX_SCRYPT_BYTES / 128;
     let parameters = scrypt::Params::new(n.checked_ilog2().filter(|_| is_bounded)?.try_into().ok()?, r.try_into().ok()?, p.try_into().ok()?).ok()?;
     let mut key = [0; 32];

@@ -151,8 +151,17 @@ impl FleetClusters {
         let ca_not_before = authority.map(|authority| authority.validity.not_before);
         let (endpoint, server_name) = (connection.target.address.clone(), connection.target.server_name.clone());
         let ca = wheelhouse_pki::certificates_to_pem(connection.authority());
-        Ok(ThroughEndpoint { client: client.user_agent(FIELD_MANAGER), endpoint, server_name, ca_cert_hash, ca, ca_not_before, is_closing })
+        let (client, clock) = (client.user_agent(FIELD_MANAGER), Arc::new(SystemClock));
+        Ok(ThroughEndpoint { client, endpoint, server_name, ca_cert_hash, ca, ca_not_before, is_closing, clock })
     }
+}
+
+/// A cluster that `client` reaches without an endpoint.
+#[cfg(test)]
+pub(crate) fn in_process(client: Client, is_closing: bool, clock: Arc<dyn Clock>) -> Box<dyn TenantCluster> {
+    let [endpoint, server_name, ca_cert_hash, ca] = Default::default();
+    let ca_not_before = Some(Timestamp::default());
+    Box::new(ThroughEndpoint { client: client.user_agent(FIELD_MANAGER), endpoint, server_name, ca_cert_hash, ca, ca_not_before, is_closing, clock })
 }
 
 struct ThroughEndpoint {
@@ -163,6 +172,7 @@ struct ThroughEndpoint {
     ca: String,
     ca_not_before: Option<Timestamp>,
     is_closing: bool,
+    clock: Arc<dyn Clock>,
 }
 
 impl ThroughEndpoint {
@@ -270,7 +280,7 @@ impl TenantCluster for ThroughEndpoint {
     }
 
     async fn record(&self, event: &EventNote) -> Result<(), ClientError> {
-        EventRecorder::new(self.client.clone(), "node-group-controller", Arc::new(SystemClock)).record(event).await
+        EventRecorder::new(self.client.clone(), "node-group-controller", Arc::clone(&self.clock)).record(event).await
     }
 
     async fn token(&self, group: &str, life: Duration) -> Result<Join, ClientError> {
@@ -279,7 +289,7 @@ impl TenantCluster for ThroughEndpoint {
             SystemRandom::new().fill(&mut bytes).expect("the operating system's generator does not fail once it is seeded");
             bytes
         });
-        let expires = SystemClock.now().plus(life);
+        let expires = self.clock.now().plus(life);
         let mut secret = token.secret(&api_time(expires).0.to_string(), &format!("node group {group}"));
         secret["metadata"]["labels"] = json!({NODE_LABEL: group});
         self.client.api("", "v1", "secrets", "kube-system").create::<Value>(&secret).await?;

@@ -1,4 +1,4 @@
-//! Keys and indexes in restic's formats, with the cheapest parameters.
+//! Keys and indexes in restic's formats, with the cheapest parameters. The node groups' simulation uses them too.
 
 use aws_lc_rs::cipher::{AES_256, EncryptingKey, EncryptionContext, UnboundCipherKey};
 use base64::Engine;
@@ -6,13 +6,13 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::json;
 use wheelhouse_pki::sha256_hex;
 
-use crate::volumes::restic::scrypt;
-
 const MASTER_KEY: [u8; 32] = [7; 32];
 
 pub fn key(password: &str) -> Vec<u8> {
     let keys = json!({"encrypt": STANDARD.encode(MASTER_KEY)}).to_string();
-    let data = encrypt(&scrypt(password.as_bytes(), b"", 2, 1, 1).unwrap(), keys);
+    let mut derived = [0; 32];
+    scrypt::scrypt(password.as_bytes(), b"", &scrypt::Params::new(1, 1, 1).unwrap(), &mut derived).unwrap();
+    let data = encrypt(&derived, keys);
     json!({"N": 2, "r": 1, "p": 1, "salt": "", "data": STANDARD.encode(data)}).to_string().into()
 }
 

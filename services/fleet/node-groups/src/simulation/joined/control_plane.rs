@@ -22,6 +22,7 @@ use wheelhouse_controllers::garbage_collector::GarbageCollector;
 use wheelhouse_controllers::storage::NodeDiskProvisioner;
 use wheelhouse_kinds::core::persistentvolume::copies::{CopyId, VolumeCopy};
 use wheelhouse_kinds::core::persistentvolume::node_disk::PROVISIONER;
+use wheelhouse_kinds::reconciler::AnyReconciler;
 use wheelhouse_kinds::registry::{Profile, Registry};
 use wheelhouse_kinds::view::View;
 use wheelhouse_kinds::{apps, core};
@@ -67,15 +68,15 @@ pub async fn settle() {
 }
 
 /// What is too slow to create for each seed.
-struct Common {
-    shared: Arc<Shared>,
-    registry: Arc<Registry>,
-    issuer: Issuer,
-    authority: Vec<u8>,
-    user: Vec<u8>,
+pub struct Common {
+    pub shared: Arc<Shared>,
+    pub registry: Arc<Registry>,
+    pub issuer: Issuer,
+    pub authority: Vec<u8>,
+    pub user: Vec<u8>,
 }
 
-static COMMON: LazyLock<Common> = LazyLock::new(|| {
+pub static COMMON: LazyLock<Common> = LazyLock::new(|| {
     let validity = Validity::lasting(Timestamp::from_secs(START), Duration::from_secs(3650 * 24 * 3600));
     let (authority, key) = (Authority::create("ca", validity).unwrap(), EcKey::generate().unwrap());
     let leaf = Leaf { subject: Subject::new("jane", &["system:masters"]), alt_names: Vec::new(), usage: Usage::Client, validity };
@@ -146,16 +147,7 @@ impl ControlPlane {
             client: client.clone(),
             clock: time.clone(),
             effects: Arc::new(NoEffects),
-            reconcilers: vec![
-                Arc::new(apps::statefulset::reconcile::StatefulSetController),
-                Arc::new(core::namespace::reconcile::NamespaceController),
-                Arc::new(core::serviceaccount::reconcile::ServiceAccountController),
-                Arc::new(core::persistentvolume::reconcile::PvBinderController),
-                Arc::new(core::persistentvolume::reconcile::PvProtectionController),
-                Arc::new(core::persistentvolumeclaim::reconcile::PvcProtectionController),
-                Arc::new(NodeDiskProvisioner),
-                Arc::new(GarbageCollector),
-            ],
+            reconcilers: reconcilers(),
             consumers: Vec::new(),
         };
         let (views, running) = controllers.prepare();
@@ -201,8 +193,22 @@ impl ControlPlane {
     }
 }
 
+/// The controllers that concern volumes.
+pub fn reconcilers() -> Vec<Arc<dyn AnyReconciler>> {
+    vec![
+        Arc::new(apps::statefulset::reconcile::StatefulSetController),
+        Arc::new(core::namespace::reconcile::NamespaceController),
+        Arc::new(core::serviceaccount::reconcile::ServiceAccountController),
+        Arc::new(core::persistentvolume::reconcile::PvBinderController),
+        Arc::new(core::persistentvolume::reconcile::PvProtectionController),
+        Arc::new(core::persistentvolumeclaim::reconcile::PvcProtectionController),
+        Arc::new(NodeDiskProvisioner),
+        Arc::new(GarbageCollector),
+    ]
+}
+
 /// Saves each seed the writes of the default roles, and of events.
-struct Shortcut(InProcess);
+pub struct Shortcut(pub InProcess);
 
 #[async_trait]
 impl Transport for Shortcut {

@@ -8,6 +8,7 @@ use k8s_openapi::api::core::v1::Node;
 use serde_json::json;
 use tempfile::TempDir;
 use wheelhouse_base::Revision;
+use wheelhouse_client::Client;
 use wheelhouse_kinds::core::persistentvolume::node_disk::Step;
 use wheelhouse_kinds::view::{Key, ResourceName};
 use wheelhouse_kubelet::volumes::trash::Trash;
@@ -46,7 +47,7 @@ impl Disk {
         // The agent syncs each directory that it changes, which is slow on a real disk.
         let directory = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap();
         let root = directory.path().to_owned();
-        let agent = start_agent(&root, node, plane, 0);
+        let agent = start_agent(&root, node, plane.id, &plane.client, 0);
         Self { root, _directory: directory, agent, uptime_seconds: 0, reconciled: 0 }
     }
 
@@ -63,7 +64,7 @@ impl Disk {
     /// Lets time pass, and erases the deleted volumes that are due.
     pub fn run_for(&mut self, seconds: i64, plane: &ControlPlane) {
         self.uptime_seconds += seconds;
-        self.agent = start_agent(&self.root, &self.agent.node_name, plane, self.uptime_seconds);
+        self.agent = start_agent(&self.root, &self.agent.node_name, plane.id, &plane.client, self.uptime_seconds);
         self.reconciled = 0;
     }
 
@@ -94,12 +95,12 @@ impl Disk {
 
 /// As `wheelhouse-node run` does. A trash reads the real monotonic clock, so virtual time reaches it
 /// through the file in which it saves its uptime.
-fn start_agent(root: &Path, node: &str, plane: &ControlPlane, uptime_seconds: i64) -> NodeDisk {
-    let owners = Owners::of(root, plane.id);
+pub fn start_agent(root: &Path, node: &str, cluster: &str, client: &Client, uptime_seconds: i64) -> NodeDisk {
+    let owners = Owners::of(root, cluster);
     owners.adopt().unwrap();
     let sweep = |directory: &Path| {
         fs::write(directory.join("deleted.clock"), (uptime_seconds * 1000).to_string()).unwrap();
-        let trash = Trash::open(directory, plane.id);
+        let trash = Trash::open(directory, cluster);
         while let Some(erasure) = trash.sweep(false) {
             erasure.result.unwrap();
         }
@@ -110,7 +111,7 @@ fn start_agent(root: &Path, node: &str, plane: &ControlPlane, uptime_seconds: i6
     }
     let trash = sweep(&owners.directory);
     let report = tokio::sync::watch::channel(None).1;
-    NodeDisk { client: plane.client.clone(), node_name: node.to_owned(), root: owners.directory, trash, cluster: owners.cluster, report }
+    NodeDisk { client: client.clone(), node_name: node.to_owned(), root: owners.directory, trash, cluster: owners.cluster, report }
 }
 
 fn folders(directory: &Path) -> Vec<Folder> {

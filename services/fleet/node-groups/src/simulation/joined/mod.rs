@@ -9,12 +9,15 @@
 //! All of these are the product's code, except for the user, the hypervisor, `pods.rs` and `copies.rs`.
 //! `oracle.rs` has the invariants. Time is virtual. The API server draws its own uids, so nothing
 //! here may depend on their order; a test checks that a seed tells the same story twice.
+//!
+//! This story is about data that no copy covers. [`rows`] has one with copies.
 
 mod control_plane;
 mod copies;
 mod disk;
 mod oracle;
 mod pods;
+mod rows;
 mod scenarios;
 mod site;
 mod user;
