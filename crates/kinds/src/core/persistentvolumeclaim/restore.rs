@@ -4,7 +4,7 @@ use serde_json::Value;
 use wheelhouse_meta::object::Object;
 
 use super::PersistentVolumeClaimKind;
-use super::backup::{Fate, detach, fate, forget_binding, hold, is_continued, keep_storage_annotations, volume_name};
+use super::backup::{Fate, detach, fate, forget_binding, has_files_of, hold, is_continued, keep_storage_annotations, volume_name};
 use super::data::{Data, SELECTED_NODE, VOLUMES, locate, unreachable_node};
 use super::mark::Mark;
 use crate::core::persistentvolume::copies::CopyId;
@@ -69,11 +69,14 @@ fn no_volume(claim: &Value, now: &dyn Present) -> Option<String> {
 }
 
 fn missing_data(past: &Value, now: &dyn Present) -> Option<MissingData> {
-    let old = volume_name(past)?;
     let live = now.get(CLAIMS, past.namespace(), past.name()).filter(|live| !live.is_being_deleted());
     if live.as_ref().is_some_and(|live| is_continued(past, live)) {
         return None;
     }
+    let Some(old) = volume_name(past) else {
+        let is_back = live.map_or_else(|| now.is_assumed(CLAIMS, past.namespace(), past.name()), |live| !lacks_awaited_copy(past, &live));
+        return (CopyId::source_of(past).is_some() && !is_back).then_some(MissingData::Detached);
+    };
     let is_attached = live.is_some_and(|live| volume_name(&live) == Some(old)) || now.is_assumed(CLAIMS, past.namespace(), past.name());
     let data = locate(past, old, now);
     match data {
@@ -84,6 +87,11 @@ fn missing_data(past: &Value, now: &dyn Present) -> Option<MissingData> {
         Data::InTrash(_) if !returns_by_itself(past, old, now) => Some(MissingData::Unknown),
         Data::InTrash(_) | Data::OnVolume | Data::Assumed => None,
     }
+}
+
+/// Whether the unbound `past` waited for a copy, which was its only data, and `live` is another claim without those files.
+fn lacks_awaited_copy(past: &Value, live: &Value) -> bool {
+    CopyId::source_of(past).is_some_and(|copy| live.uid() != past.uid() && !has_files_of(live, &copy))
 }
 
 /// A claim that exists stays with its volume, and cannot shrink.
@@ -114,7 +122,10 @@ fn describe_binding(past: &Value, live: &Value, now: &dyn Present) -> Option<Str
     if is_continued(past, live) {
         return now.is_dry_run().then(|| "its data has moved with a last copy, and stays as it is".to_owned());
     }
-    let Some(old) = volume_name(past) else { return no_volume(past, now) };
+    let Some(old) = volume_name(past) else {
+        let advice = || "it lacks the files of the copy that it waited for; restore the claim with --volumes".to_owned();
+        return lacks_awaited_copy(past, live).then(advice).or_else(|| no_volume(past, now));
+    };
     let data = locate(past, old, now);
     if data == Data::Gone {
         let advice = if now.accepts_loss() { "" } else { "; pass --without-data to accept that" };

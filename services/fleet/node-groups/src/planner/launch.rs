@@ -105,7 +105,7 @@ impl Round<'_, '_> {
                 None => self.block(reason::JOIN_DEADLINE_EXCEEDED, failure.message),
             }
         }
-        if self.deleting() || self.in_trouble() || crowded.is_some() {
+        if self.is_ending() || self.in_trouble() || crowded.is_some() {
             return;
         }
         self.ask_for_launched();

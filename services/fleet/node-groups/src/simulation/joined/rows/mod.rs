@@ -30,7 +30,7 @@ use oracle::{Invariant, Oracle};
 use restores::Kind;
 use site::Site;
 
-const STEPS: usize = 8;
+const STEPS: usize = 10;
 /// Ticks in which a healthy cluster must reach a state.
 const PATIENCE: usize = 20;
 /// The failing seeds of each invariant that print their story.
@@ -64,7 +64,8 @@ impl Site {
                 let now = self.moment();
                 self.restore(Kind::Files, database, &now).await;
             }
-            14..=19 => self.resize([0, 0, 1, 2][number % 4]).await,
+            14..=16 => self.resize(number % 3).await,
+            17..=19 => self.night(number % 3).await,
             20..=22 => self.delete_and_undelete(number < 25).await,
             23..=25 => {
                 if number < 30 {
@@ -111,6 +112,16 @@ impl Site {
             let moment = self.moment();
             self.user.moments.push(moment);
         }
+    }
+
+    /// The group shrinks to nothing, and then grows to `size`.
+    async fn night(&mut self, size: usize) {
+        self.resize(0).await;
+        self.run_until(10, |site| site.group.instances().iter().all(|instance| !instance.is_active())).await;
+        let moment = self.moment();
+        self.user.moments.push(moment);
+        self.resize(size).await;
+        self.run(4).await;
     }
 
     /// Returns to a moment, mostly the last one.

@@ -50,7 +50,7 @@ pub struct Promise {
 #[derive(Clone, Debug)]
 pub struct Line {
     pub newest: Row,
-    /// Rows that the user has restored onto another volume, so that the old one has them too.
+    /// Rows that the user has restored onto another volume, so that the old one has them too, or that were only in a copy at that moment.
     pub forks: BTreeSet<Row>,
 }
 
@@ -101,8 +101,9 @@ impl Oracle {
     }
 
     /// Starts to follow the database's rows. Returns the index of their line.
-    pub fn follow(&mut self, database: &str) -> Option<usize> {
-        self.lines.push(Line { newest: self.settled(database)?, forks: BTreeSet::new() });
+    pub fn follow(&mut self, database: &str, is_in_copy: bool) -> Option<usize> {
+        let newest = self.settled(database)?;
+        self.lines.push(Line { newest, forks: BTreeSet::from_iter(is_in_copy.then_some(newest)) });
         Some(self.lines.len() - 1)
     }
 

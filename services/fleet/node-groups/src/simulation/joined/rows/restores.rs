@@ -46,7 +46,11 @@ impl Site {
     pub fn moment(&mut self) -> Moment {
         let is_claimed = |database: &&str| self.claim(database).is_some_and(|claim| claim["metadata"]["deletionTimestamp"].is_null());
         let claimed: Vec<&str> = self.user.databases.iter().copied().filter(is_claimed).collect();
-        let lines = claimed.into_iter().filter_map(|database| Some((database, self.oracle.follow(database)?))).collect();
+        let mut lines = BTreeMap::new();
+        for database in claimed {
+            let is_in_copy = self.claim(database).is_some_and(|claim| claim["spec"]["volumeName"].is_null());
+            lines.extend(self.oracle.follow(database, is_in_copy).map(|line| (database, line)));
+        }
         Moment { revision: self.plane.state().revision(), lines, deletion: None }
     }
 
