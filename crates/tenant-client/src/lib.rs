@@ -10,6 +10,7 @@
 mod agents;
 mod api;
 mod audit;
+mod claims;
 mod destinations;
 mod download;
 mod error;

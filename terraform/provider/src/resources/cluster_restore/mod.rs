@@ -5,6 +5,7 @@
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
 use wheelhouse_base::{Moment, rfc3339};
 use wheelhouse_tenant_types::RestoreRequest;
 
@@ -40,7 +41,7 @@ impl Resource for ClusterRestoreResource {
     fn schema() -> Schema {
         let timeout = Attribute::text("create", "Timeout for the restore. Defaults to `30m`.").check(Check::Duration(BOUNDS.0, BOUNDS.1));
         Schema::new(
-            "Returns a cluster to an earlier moment, in place. Creating or replacing the resource restores and waits. Destroying it does nothing.",
+            "Returns a cluster to an earlier moment, in place. Creating or replacing the resource restores, and waits for the claims' data. Destroying it does nothing.",
             vec![
                 Attribute::text("cluster", "Name of the cluster.").required().replaces().check(CLUSTER_NAME),
                 Attribute::text("at", "The moment to return to: a time in RFC 3339 format, a revision, or `latest`.")
@@ -63,6 +64,8 @@ impl Resource for ClusterRestoreResource {
         let request = || async { cx.api.once(&cx.creation)?.restore(&wanted.cluster, &body).await };
         let accepted = patiently(cx, clock.patience(), request).await.map_err(failed)?;
         let cluster = patiently(cx, clock.patience(), || cx.api.follow_restore(&accepted, clock.left(), |_| {})).await.map_err(failed)?;
+        let claims = || async { cx.api.follow_claims(&wanted.cluster, &mut None, (Instant::now(), clock.left()), |_| {}).await };
+        patiently(cx, clock.patience(), claims).await.map_err(failed)?;
         let restored = cluster.restore.as_ref().and_then(|restore| restore.restored);
         Ok(ClusterRestore {
             id: cluster.value.restore.map(|restore| restore.id),
