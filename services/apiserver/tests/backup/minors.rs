@@ -10,7 +10,7 @@ const POLICY: &str = "mutatingadmissionpolicies";
 /// A cluster that was rolled back to 1.35 with force, and a moment of 1.36 with a policy, a ConfigMap, and a Service that 1.35 refuses.
 async fn rolled_back() -> (Cluster, Revision) {
     let api = Harness::of(Minor::OLDEST).await;
-    let history = Arc::new(History { store: Arc::clone(&api.store), recalls: Mutex::default(), delay: Mutex::default() });
+    let history = Arc::new(History { store: Arc::clone(&api.store), recalls: Mutex::default(), delay: Mutex::default(), copies: Default::default() });
     api.server.set_past(history.clone());
     let cluster = Cluster { api, history };
     cluster.create(NAMESPACES, named("web")).await;

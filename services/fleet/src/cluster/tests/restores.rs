@@ -244,7 +244,8 @@ fn archived_is_unknown_until_a_leader_has_a_backup() {
 fn service_without_an_archive_says_so_once_no_older_program_runs_and_until_it_has_one() {
     use wheelhouse_kinds::fleet::level::{NAME, ServiceLevel};
     let mut world = running();
-    let reason = |world: &World| Some(wheelhouse_kinds::fleet::conditions::find(&world.cluster().status?.conditions, ARCHIVED)?.reason.clone());
+    let reason =
+        |world: &World| Some(wheelhouse_kinds::fleet::conditions::find(&world.cluster().status.as_ref()?.conditions, ARCHIVED)?.reason.clone());
     for (level, expected) in [(ServiceLevel::OLDEST, None), (ServiceLevel::NEWEST, Some("NoArchive"))] {
         let metadata = json!({"name": NAME, "namespace": SYSTEM_NAMESPACE});
         world.put(CONFIG_MAPS, json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": level.data()}));
