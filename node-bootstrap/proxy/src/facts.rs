@@ -29,7 +29,6 @@ pub struct ServiceName {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Assignment {
     pub service: ServiceName,
-    pub uid: String,
     /// In seconds since 1970.
     pub since: i64,
 }
@@ -138,11 +137,9 @@ impl ServiceFacts {
             cluster_ips,
             external_ips: spec.external_ips.iter().flatten().filter_map(|ip| parse_ip(ip)).collect(),
             load_balancer_ips: if kind == "LoadBalancer" { load_balancer_ips(service) } else { Vec::new() },
-            assignment: conditions.find(|condition| condition.type_ == ADDRESS_ASSIGNED && condition.status == "True").map(|condition| Assignment {
-                service: Self::name_of(service),
-                uid: service.metadata.uid.clone().unwrap_or_default(),
-                since: condition.last_transition_time.0.as_second(),
-            }),
+            assignment: conditions
+                .find(|condition| condition.type_ == ADDRESS_ASSIGNED && condition.status == "True")
+                .map(|condition| Assignment { service: Self::name_of(service), since: condition.last_transition_time.0.as_second() }),
             source_ranges: if kind == "LoadBalancer" { spec.load_balancer_source_ranges.clone().unwrap_or_default() } else { Vec::new() },
             affinity: (spec.session_affinity.as_deref() == Some("ClientIP")).then(|| {
                 let configured = spec.session_affinity_config.as_ref().and_then(|config| config.client_ip.as_ref()?.timeout_seconds);

@@ -18,12 +18,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use k8s_openapi::api::core::v1::Service;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use wheelhouse_base::SystemClock;
 use wheelhouse_client::Client;
-use wheelhouse_client::events::{EventQueue, EventRecorder};
+use wheelhouse_client::events::EventRecorder;
 use wheelhouse_kinds::plan::{EventNote, EventType};
 use wheelhouse_net::nft::NftError;
 use wheelhouse_net::{Family, Holder, Recheck};
@@ -34,7 +33,7 @@ pub use guard::Declared;
 use guard::Guard;
 use link::{Link, Placement};
 
-use crate::facts::Assignment;
+use crate::facts::{Assignment, ServiceName};
 
 const HEARTBEAT: Duration = Duration::from_millis(200);
 /// How often held addresses are renewed: three times per lifetime.
@@ -60,9 +59,9 @@ pub async fn run(
 ) {
     let (placed, placement) = watch::channel(Placement::new());
     let (won, held) = watch::channel(Held::new());
-    let (events, recording) = EventRecorder::new(client, "kube-proxy", Arc::new(SystemClock)).queue();
-    let electing = elect(&cluster, addresses.clone(), placement, won, &events);
-    stop.or(async { tokio::join!(locate(addresses, placed), electing, configure(held, declared, holder), recording) }).await;
+    let (lost, conflicts) = mpsc::unbounded_channel();
+    let electing = elect(&cluster, addresses.clone(), placement, won, lost);
+    stop.or(async { tokio::join!(locate(addresses, placed), electing, configure(held, declared, holder), report(client, conflicts)) }).await;
 }
 
 /// Removes the addresses that an agent has left, and then their guard.
@@ -111,7 +110,7 @@ async fn elect(
     assigned: watch::Receiver<Announceable>,
     mut input: watch::Receiver<Placement>,
     output: watch::Sender<Held>,
-    events: &EventQueue,
+    conflicts: mpsc::UnboundedSender<(IpAddr, ServiceName)>,
 ) {
     let id = RandomState::new().hash_one(std::process::id());
     let mut links: BTreeMap<Link, (UdpSocket, Election)> = BTreeMap::new();
@@ -128,7 +127,7 @@ async fn elect(
             if let Some((socket, election)) = links.get_mut(link) {
                 let candidates = addresses.iter().filter_map(|address| Some((*address, assigned.get(address)?.since))).collect();
                 for address in exchange(socket, election, &candidates) {
-                    assigned.get(&address).into_iter().for_each(|assignment| events.push(conflict(address, assignment)));
+                    assigned.get(&address).into_iter().for_each(|assignment| drop(conflicts.send((address, assignment.service.clone()))));
                 }
                 held.extend(election.held().map(|(address, claimed)| (address, (link.clone(), claimed))));
             }
@@ -137,12 +136,20 @@ async fn elect(
     }
 }
 
-fn conflict(address: IpAddr, Assignment { service, uid, .. }: &Assignment) -> EventNote {
-    tracing::warn!(%address, "not announcing a load balancer address that another cluster had first");
-    let about =
-        ObjectMeta { namespace: Some(service.namespace.clone()), name: Some(service.name.clone()), uid: Some(uid.clone()), ..ObjectMeta::default() };
-    let message = format!("Another cluster on the nodes' network had {address} first, and gets its traffic. Give this cluster other addresses.");
-    EventNote::about::<Service>(&about, EventType::Warning, "AddressConflict", message)
+/// Reads each Service anew: `kubectl describe` finds events by UID, which feeds leave out.
+async fn report(client: Client, mut conflicts: mpsc::UnboundedReceiver<(IpAddr, ServiceName)>) {
+    let events = EventRecorder::new(client.clone(), "kube-proxy", Arc::new(SystemClock));
+    while let Some((address, ServiceName { namespace, name })) = conflicts.recv().await {
+        tracing::warn!(%address, "not announcing a load balancer address that another cluster had first");
+        let message = format!("Another cluster on the nodes' network had {address} first, and gets its traffic. Give this cluster other addresses.");
+        let recorded = async {
+            let service: Service = client.api("", "v1", "services", &namespace).get(&name).await?;
+            events.record(&EventNote::about::<Service>(&service.metadata, EventType::Warning, "AddressConflict", message)).await
+        };
+        if let Err(error) = recorded.await {
+            tracing::warn!(%address, %error, "failed to record the conflict as an event");
+        }
+    }
 }
 
 /// Returns the addresses that have just turned out to be another cluster's.
