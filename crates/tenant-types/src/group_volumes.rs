@@ -122,7 +122,8 @@ mod tests {
     #[test]
     fn repeating_the_size_warns_of_the_excess_and_explains_deleted_volumes() {
         let group = NodeGroup { desired: 0, ..group(HOLDS_VOLUMES, "i-1 (a/db); i-2 (deleted pvc-1)") };
-        assert!(resize_warning(&group, 0).unwrap().contains("i-2 (deleted pvc-1). An undo needs the machine"));
+        let warning = resize_warning(&group, 0).unwrap();
+        assert!(warning.contains("i-2 (deleted pvc-1).") && warning.ends_with("An undo needs the machine to bring back a deleted volume."));
         assert_eq!([shrink_warning(&group, 0), resize_warning(&group, 1)], [None, None]);
     }
 

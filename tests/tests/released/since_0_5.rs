@@ -60,9 +60,15 @@ fn copy_of_a_lost_node_has_its_file(saved: &Saved, later: &Kubectl) {
             "dataSourceRef": {"apiGroup": "storage.wheelhouse.dev", "kind": "VolumeCopy", "name": id},
         },
     });
-    let manifest = saved.path("restored.json");
-    std::fs::write(&manifest, claim.to_string()).expect("the manifest is written");
-    let uid = later.run(&["create", "-f", &manifest.display().to_string(), "-o", "jsonpath={.metadata.uid}"]).ok();
+    let disk = json!({"storage.wheelhouse.dev/disk": json!({"availableBytes": 1 << 30}).to_string()});
+    let metadata = json!({"name": "reader", "labels": {"storage.wheelhouse.dev/node-disk": "true"}, "annotations": disk});
+    let create = |object: Value| {
+        let manifest = saved.path("restored.json");
+        std::fs::write(&manifest, object.to_string()).expect("the manifest is written");
+        later.run(&["create", "-f", &manifest.display().to_string(), "-o", "jsonpath={.metadata.uid}"]).ok()
+    };
+    create(json!({"apiVersion": "v1", "kind": "Node", "metadata": metadata}));
+    let uid = create(claim);
     let begin = format!("/wheelhouse/volumes/restore/pvc-{uid}/begin");
     let source = later.run(&["--as=system:node:reader", "--as-group=system:nodes", "create", "--raw", &begin, "-f", "/dev/null"]).json();
 

@@ -24,6 +24,11 @@ impl Cluster {
     async fn with_copy() -> Self {
         let names = ["persistentvolume-binder-controller", "persistentvolumeclaim-protection-controller", "node-disk-provisioner"];
         let cluster = Self::with_controllers(&names).await;
+        // Only a cluster that nodes join has the provisioner's own role.
+        let role = json!({"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "cluster-admin"});
+        let subjects = json!([{"kind": "ServiceAccount", "name": "node-disk-provisioner", "namespace": "kube-system"}]);
+        let binding = json!({"metadata": {"name": "provisioner"}, "roleRef": role, "subjects": subjects});
+        cluster.create("/apis/rbac.authorization.k8s.io/v1/clusterrolebindings", binding).await;
         cluster.create("/api/v1/namespaces/web/serviceaccounts", named("default")).await;
         let labels = json!({"storage.wheelhouse.dev/node-disk": "true"});
         let metadata = json!({"name": "a", "labels": labels, "annotations": {"storage.wheelhouse.dev/directory": "/volumes"}});

@@ -42,7 +42,7 @@ async fn a_volume_erased_while_its_node_was_unreachable_does_not_return_empty() 
     site.run(5).await;
     assert!(!site.pods.is_running(&site.plane.view(), SHOP));
     assert!(!site.undo(0, false, false).await);
-    site.assert_told("that data is gone; delete the claim to start with an empty one");
+    site.assert_told("that data is gone; pass --without-data to accept that");
 
     site.delete(SHOP, Target::Claim).await;
     site.run(5).await;
