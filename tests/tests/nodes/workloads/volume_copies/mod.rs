@@ -26,8 +26,9 @@ fn rows_outlive_a_mistake_and_their_node_and_a_clone_has_them() {
     cluster.create(&stateful_set("db", TABLE));
     cluster.ready("pod/db-0");
     write(&volumes, "one");
+    let older = volumes.copy("data-db-0");
+    let older = older["id"].as_str().unwrap();
 
-    volumes.wheelhouse("cluster settings demo volumeBackups=1h").ok();
     wait_for_condition(&volumes, "True");
     let listed = volumes.wheelhouse("cluster backups demo --volumes").ok();
     assert!(listed.lines().nth(1).unwrap().split_whitespace().take(3).eq(["default/data-db-0", "vm-1", "Copied"]), "{listed}");
@@ -43,10 +44,10 @@ fn rows_outlive_a_mistake_and_their_node_and_a_clone_has_them() {
 
     volumes.copy("data-db-0");
     let copies = volumes.wheelhouse("cluster backups demo --volumes default/data-db-0 -o name").ok();
-    let oldest = copies.lines().last().unwrap();
-    mistyped_restores_change_nothing(&volumes, oldest);
-    replace_pod(&volumes, &format!("{RESTORE} --copy {oldest} --yes"), "one");
-    let repeated = volumes.wheelhouse(&format!("{RESTORE} --copy {oldest} --yes")).ok();
+    assert!(copies.lines().any(|listed| listed == older), "{copies}");
+    mistyped_restores_change_nothing(&volumes, older);
+    replace_pod(&volumes, &format!("{RESTORE} --copy {older} --yes"), "one");
+    let repeated = volumes.wheelhouse(&format!("{RESTORE} --copy {older} --yes")).ok();
     assert!(repeated.contains("keeps its later writes") && repeated.contains("0 restored"), "{repeated}");
     console_restores(&volumes, copy["id"].as_str().unwrap(), "two");
 
