@@ -26,7 +26,7 @@ use wheelhouse_objects::stored;
 
 pub use self::oldest_copy::oldest_copy;
 pub(crate) use self::pods::drop_those_on;
-pub use self::volumes::{derived_uid, awaited_copies, fill_claims, note_broken_copies};
+pub use self::volumes::{awaited_copies, derived_uid, fill_claims, note_broken_copies};
 use crate::keys;
 
 #[derive(Clone, Debug, PartialEq)]

@@ -102,7 +102,8 @@ impl Placer {
         let present = node_in(scene.now);
         let home = present.or_else(|| node_in(scene.then));
         // Files that were larger than their disk have holes, so their size says nothing about the room that they need.
-        let is_sparse = home.and_then(|home| self.nodes[home].site.disk.as_ref()).is_some_and(|disk| (1..copy.needed_bytes()).contains(&disk.capacity_bytes));
+        let is_sparse =
+            home.and_then(|home| self.nodes[home].site.disk.as_ref()).is_some_and(|disk| (1..copy.needed_bytes()).contains(&disk.capacity_bytes));
         let bytes = if is_sparse { 0 } else { copy.needed_bytes() };
         claim["metadata"]["annotations"][BYTES_ANNOTATION] = bytes.to_string().into();
 

@@ -95,7 +95,14 @@ pub fn last_copy(claim: &Value, volume: Option<&Value>) -> Option<VolumeCopy> {
     volume.and_then(|volume| Volume::of(volume, claim)?.copies.last).or_else(|| {
         let id = CopyId::source_of(claim)?;
         let bytes = claim["metadata"]["annotations"][BYTES_ANNOTATION].as_str().and_then(|bytes| bytes.parse().ok()).unwrap_or(0);
-        Some(VolumeCopy { time: api_time(wheelhouse_base::Timestamp::from_micros(id.number)), id, bytes, disk_bytes: None, uploaded_bytes: 0, pause_millis: 0 })
+        Some(VolumeCopy {
+            time: api_time(wheelhouse_base::Timestamp::from_micros(id.number)),
+            id,
+            bytes,
+            disk_bytes: None,
+            uploaded_bytes: 0,
+            pause_millis: 0,
+        })
     })
 }
 
