@@ -20,7 +20,7 @@ pub(crate) struct KvService(pub(crate) Backend);
 
 impl KvService {
     async fn range(&self, request: &pb::RangeRequest) -> Result<pb::RangeResponse, Status> {
-        let range = convert::range(request).map_err(ApiError::from)?;
+        let range = convert::range(request)?;
         if !self.0.writable && range.sort_target == SortTarget::Value {
             // The order of sealed values would tell about them.
             return Err(ApiError::ReadOnly.into());
