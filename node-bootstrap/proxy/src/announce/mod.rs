@@ -136,7 +136,7 @@ async fn elect(
     }
 }
 
-/// Reads each Service anew: `kubectl describe` finds events by UID, which feeds leave out.
+/// Records each conflict as an event. It fetches the Service for its UID, which `kubectl describe` needs and the node's watch omits.
 async fn report(client: Client, mut conflicts: mpsc::UnboundedReceiver<(IpAddr, ServiceName)>) {
     let events = EventRecorder::new(client.clone(), "kube-proxy", Arc::new(SystemClock));
     while let Some((address, ServiceName { namespace, name })) = conflicts.recv().await {

@@ -114,7 +114,7 @@ pub fn condition(cluster: &Cluster) -> Option<&Condition> {
     conditions::archived(&cluster.status.as_ref()?.conditions)
 }
 
-/// Whether a condition `Archived` was written while the service had an archive and it has none now, or the reverse.
+/// Whether the service has gained or lost its archive since this condition was written.
 pub(super) fn is_outdated(subject: &Subject<'_>, archived: &Condition) -> bool {
     if archived.reason == reason::NO_ARCHIVE { absence(subject).is_none() } else { !subject.has_archive() }
 }

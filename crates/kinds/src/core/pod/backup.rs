@@ -113,7 +113,7 @@ fn place(pod: &mut Value, live: Option<&Value>, now: &dyn Present) -> ApiResult<
     Ok(None)
 }
 
-/// Whether a claim has a volume on another node, or has none. Only the scheduler finds a node for such a claim.
+/// Whether a claim is unbound, or its volume is on another node. The scheduler must then place its pod.
 fn is_elsewhere(claim: &Value, node: &str, now: &dyn Present) -> bool {
     let Some(name) = volume_name(claim) else { return true };
     now.get(&PersistentVolumeKind::INFO, "", name).is_some_and(|volume| volume.annotation(NODE_ANNOTATION).is_some_and(|home| home != node))
