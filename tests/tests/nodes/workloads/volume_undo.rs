@@ -37,5 +37,6 @@ fn printed_undo_of_a_namespace_brings_back_a_stateful_sets_files() {
     assert!(preview.contains("its data still exists on node vm-1"), "{preview}");
     tenant.run(&undo).ok();
     started(2);
-    cluster.wait("node/vm-1", "has an empty trash", |node| node["metadata"]["annotations"]["storage.wheelhouse.dev/deleted-volumes"].is_null());
+    let order = format!("copy.volumes.wheelhouse.dev/{volume}");
+    cluster.wait("node/vm-1", "has an empty trash", |node| !node["metadata"]["annotations"].to_string().replace(&order, "").contains(&volume));
 }
